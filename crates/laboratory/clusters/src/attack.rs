@@ -147,11 +147,15 @@ impl Attack {
             // A request and the same request twice give equal answers with different histories.
             "split-offers" if is_paced => *parameters = pace(options, 20 * MILLISECOND),
             "false-acceptances" if options.seed % 4 == 1 => return restart_backups(options, parameters),
+            "unfounded" if !options.seed.is_multiple_of(3) => return change_views_often(options, parameters),
             _ if !options.seed.is_multiple_of(2) => return,
             "censor" => {
+                // The other clients keep a slow service busy, which must not excuse the primary for ever.
+                options.speed = Speed { sync_min: 1, sync_max: 100, task_max: 10 * MILLISECOND, ..options.speed };
+                options.load = Load { clients: 4, outstanding: 4, pause_max: 0, ..options.load };
+                parameters.pipeline = parameters.window;
                 options.heal_at = 0;
                 options.restless = true;
-                options.load.clients = options.load.clients.max(2);
             }
             "late-rival" => {}
             "false-acceptances" => leave_room_for_contest(options, parameters),
@@ -225,6 +229,17 @@ fn leave_room_for_contest(options: &mut Options, parameters: &mut Parameters) {
     options.heal_at = 2 * SECOND;
     options.speed = Speed { sync_min: 1, sync_max: 100, task_max: 200, ..options.speed };
     options.load = Load { outstanding: 16, pause_max: 100 * MILLISECOND, broadcast: 1000, ..options.load };
+}
+
+/// Prepares a run in which the corrupted replicas get to begin several views, the first of which is view 1.
+fn change_views_often(options: &mut Options, parameters: &mut Parameters) {
+    parameters.view_timeout_ms = 10;
+    options.corrupt = options.membership.replicas().skip(1).take(options.corrupt.len()).collect();
+    options.heal_at = 2 * SECOND;
+    options.load.pause_max = 2 * options.heal_at / options.load.requests;
+    options.network = Network::calm();
+    options.faults = Faults { churn_every: 200 * MILLISECOND, churn_max: 300 * MILLISECOND, ..Faults::none() };
+    options.frail.clear();
 }
 
 /// Prepares a run in which replicas restart within the view of a correct primary, and ask a faulty backup what it has

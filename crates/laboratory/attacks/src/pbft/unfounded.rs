@@ -8,14 +8,14 @@
 use super::catalogue::HERE;
 use super::forge::{overhear, provoke, sign};
 use crate::description::Description;
-use crate::strings::{any, once_in};
+use crate::strings::{any, once_in, wishes};
 use alloc::vec::Vec;
 use synod_kernel::codec::decode_own;
 use synod_kernel::descriptor::MAX_WINDOW;
 use synod_kernel::statement::Kind;
 use synod_kernel::{
-    Batch, Digest, Encode, Input, Membership, Message, Outbox, ReplicaId, Request, Scope, Seq, Signed, Statement, View,
-    Writer,
+    Batch, Digest, Effect, Encode, Input, Membership, Message, Outbox, ReplicaId, Request, Scope, Seq, Signed,
+    Statement, View, Writer,
 };
 use synod_protocols::pbft::{
     Checkpoint, Commit, Hint, JustifiedViewChange, NewView, PrePrepare, Prepare, Replica, Suspect, ViewChange, Vow,
@@ -37,6 +37,8 @@ pub(super) const DESCRIPTION: Description = Description {
 
 /// How far above a stable checkpoint the sequence numbers of false certificates are, at most.
 const AHEAD_MAX: usize = 12;
+/// How often each VIEW-CHANGE and NEW-VIEW message is sent.
+const COPIES: usize = 16;
 
 /// Sends invalid certificates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -55,7 +57,13 @@ impl Adversary<Replica> for Unfounded {
     ) {
         overhear(&mut self.seen, &input, choose);
         provoke(byzantine, at, choose, out);
-        byzantine.behave(at, input, out);
+        for effect in wishes(byzantine, at, input) {
+            // View changes are rare, and each copy of their messages is falsified in a way of its own.
+            if let Effect::Send { to, message: Message::Vow(vow @ (Vow::ViewChange(_) | Vow::NewView(_))) } = &effect {
+                out.append((1..COPIES).map(|_| Effect::Send { to: *to, message: Message::Vow(vow.clone()) }));
+            }
+            out.append([effect]);
+        }
     }
 
     fn write(
@@ -69,7 +77,7 @@ impl Adversary<Replica> for Unfounded {
         let liar = Liar { byzantine, at, seen: &self.seen };
         // The content comes last in a message.
         let (carried, lie) = match message {
-            // View changes are rare, and offer more to falsify.
+            // These offer more to falsify than the other messages.
             Message::Vow(Vow::ViewChange(_) | Vow::NewView(_)) if once_in(5, "truth", choose) => return truth,
             Message::Vow(Vow::PrePrepare(_)) | Message::Hint(_) if !once_in(3, "lie", choose) => return truth,
             Message::Vow(Vow::ViewChange(justified)) => {
@@ -220,11 +228,15 @@ impl Liar<'_> {
                 shown.remove(index);
                 proposals = NewView::wanted_of(view, &view_changes, self.members())?;
             }
-            1 if !proposals.is_empty() => {
+            1 | 2 if proposals.is_empty() => {
+                let min_s = view_changes.iter().map(|view_change| view_change.statement().stable_seq()).max()?;
+                proposals.push(Prepare { view, seq: min_s.next(), digest: self.some_digest(choose) });
+            }
+            1 => {
                 let index = choose.choose("which place", proposals.len());
                 proposals[index].digest = self.some_digest(choose);
             }
-            2 if !proposals.is_empty() => drop(proposals.pop()),
+            2 => drop(proposals.pop()),
             3 => {
                 // Its own view-change message is shown as many times as a quorum needs.
                 let own = view_changes.iter().position(|view_change| view_change.signer() == self.at)?;
