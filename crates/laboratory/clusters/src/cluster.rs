@@ -174,6 +174,10 @@ impl<S: Subject> Scenario for Cluster<S> {
         S::needs(vow)
     }
 
+    fn reported_decision(&self, message: &Message<S::Process>) -> Option<Seq> {
+        S::reported_decision(message)
+    }
+
     fn check(&self, setting: &Setting, shown: Shown<'_, S::Process>) -> Result<(), String> {
         S::check(&setting.options.membership, shown)
     }

@@ -134,6 +134,11 @@ pub(crate) trait Subject {
     /// What has to be durable when a vow is sent, besides the vow itself, each with its sequence number.
     fn needs(vow: &<Self::Process as Process>::Vow) -> Vec<(Seq, Prerequisite)>;
 
+    /// The last decision that a message claims its sender to have logged, if it is a report of progress.
+    fn reported_decision(_: &Message<Self::Process>) -> Option<Seq> {
+        None
+    }
+
     /// Recomputes whether what a replica sends or records follows from its parts by the rules of the protocol.
     ///
     /// # Errors

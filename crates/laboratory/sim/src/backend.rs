@@ -21,8 +21,8 @@ use synod_testkit::disk::MemoryDisk;
 const CHUNK_BYTES_SMALL: usize = 100;
 /// States that are being saved or wait for it, at most. Tasks that need another save wait then, as in a real process.
 const SAVES_MAX: usize = 4;
-/// The first byte of a chunk that is a difference.
-const DIFFERENCE: u8 = 3;
+/// The bits that differ in a forged chunk. Attacks and faults flip single bits, so no forgery mends a damaged chunk.
+const FORGED_BITS: u8 = 0x5A;
 
 /// An executor and its saver, on a simulated disk.
 pub struct Backend<M> {
@@ -35,11 +35,13 @@ pub struct Backend<M> {
     unsaved: Option<Unsaved>,
     /// Whether the last attempt to save a state has found no space.
     is_short: bool,
+    /// Whether the last state that was saved had to wait for space.
+    was_short: bool,
 }
 
 impl<M: StateMachine> Engine for Backend<M> {
     fn perform(&mut self, task: Task) -> Result<Option<Completion>, EngineError> {
-        if let Some(forged) = forged_difference(&task) {
+        if let Some(forged) = forged_chunk(&task) {
             let done = self.executor.carry_out(forged)?;
             let is_refused =
                 matches!(done, Performed::Done(Some(Completion::ChunkStored { transfer: Transfer::Refused, .. })));
@@ -79,10 +81,10 @@ impl<M: StateMachine> Engine for Backend<M> {
 
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         let Some(save) = self.saves.pop_front() else { return Ok(None) };
-        let was_short = self.is_short;
+        self.was_short = self.is_short;
         // Saving consumes the state, and a small disk may call for another attempt.
         let again = if self.unsaved.is_some() { Some(save.clone()) } else { None };
-        let saved = if was_short { self.saver.save_compactly(save) } else { self.saver.save(save) };
+        let saved = if self.was_short { self.saver.save_compactly(save) } else { self.saver.save(save) };
         self.is_short = again.is_some() && saved.as_ref().is_err_and(ExecutorError::is_for_want_of_room);
         if self.is_short
             && let Some(mut save) = again
@@ -96,8 +98,11 @@ impl<M: StateMachine> Engine for Backend<M> {
         if let Some(unsaved) = &mut self.unsaved {
             unsaved.complete(&completion, &self.executor.service().seal());
         }
-        if was_short { self.saver.protect() } else { self.saver.renew() }?;
         Ok(Some(completion))
+    }
+
+    fn renew(&mut self) -> Result<(), EngineError> {
+        Ok(if self.was_short { self.saver.protect() } else { self.saver.renew() }?)
     }
 
     fn demand(&self) -> Option<Demand> {
@@ -113,13 +118,13 @@ impl<M: StateMachine> Engine for Backend<M> {
     }
 }
 
-/// The same task with a wrong last byte in its chunk, if the chunk is a difference between two states on disk.
+/// The same task with a wrong last byte in its chunk of a state.
 ///
-/// Differences are rare, and a liar is seldom the peer that is asked for one. So a forgery arrives before each of them.
-fn forged_difference(task: &Task) -> Option<Task> {
+/// Transfers are rare, and a liar is seldom the peer that is asked. So a forgery arrives before each chunk.
+fn forged_chunk(task: &Task) -> Option<Task> {
     let Task::StoreChunk { from, seq, root, range, chunk } = task else { return None };
-    let mut forged = (chunk.first() == Some(&DIFFERENCE)).then(|| chunk.to_vec())?;
-    *forged.last_mut()? ^= 1;
+    let mut forged = chunk.to_vec();
+    *forged.last_mut()? ^= FORGED_BITS;
     Some(Task::StoreChunk { from: *from, seq: *seq, root: *root, range: range.clone(), chunk: forged.into() })
 }
 
@@ -188,7 +193,8 @@ impl Setting {
         };
         let unsaved = (self.options.faults.small_disk > 0).then(|| Unsaved::after(&executor.service().seal()));
         let read_ahead = ReadAhead::default();
-        let engine = Backend { executor, saver, saves: VecDeque::new(), read_ahead, unsaved, is_short: false };
+        let saves = VecDeque::new();
+        let engine = Backend { executor, saver, saves, read_ahead, unsaved, is_short: false, was_short: false };
         Ok(Booted { engine, executed, state })
     }
 }

@@ -84,7 +84,7 @@ pub enum Rule {
     StateEquality,
     /// An honest replica never sends two different answers to one question, and never votes in a view that it left.
     NoContradiction,
-    /// A vow is durable before it is sent, and so is everything that it depends on.
+    /// A vow is durable before it is sent, and so is everything that it or a report of progress depends on.
     PersistBeforeSend,
     /// A request that was acknowledged to a client stays at the sequence number that the client was told.
     AcknowledgedWrites,

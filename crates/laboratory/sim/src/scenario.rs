@@ -177,6 +177,11 @@ pub trait Scenario {
         Vec::new()
     }
 
+    /// The last decision that a message claims its sender to have logged, if it is a report of progress.
+    fn reported_decision(&self, _: &Message<Self::Process>) -> Option<Seq> {
+        None
+    }
+
     /// Recomputes whether what a replica sends or records follows from its parts by the rules of the protocol.
     ///
     /// # Errors
@@ -304,6 +309,14 @@ pub trait Engine {
     /// If the disk fails.
     fn save(&mut self) -> Result<Option<Completion>, EngineError> {
         Ok(None)
+    }
+
+    /// Does what follows a state that was saved, such as writing its parity. The state is durable without this.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    fn renew(&mut self) -> Result<(), EngineError> {
+        Ok(())
     }
 
     /// What the coming checkpoints will have to hold, if the disk may be too small for them.

@@ -476,6 +476,7 @@ impl<S: Scenario> World<S> {
             && self.checkers.beliefs.are_agreed()
             && self.unrecovered().is_none()
             && self.stalled().is_none()
+            && self.still_full().is_none()
     }
 
     /// Whether everything is done that may take further requests.
@@ -501,6 +502,9 @@ impl<S: Scenario> World<S> {
     #[inline(never)]
     pub fn check_end(&mut self) -> Result<(), Violation> {
         let honest: Vec<ReplicaId> = self.honest().collect();
+        if let Some(sentence) = self.still_full() {
+            self.violations.record(Err(Violation::of(Rule::Liveness, sentence)))?;
+        }
         let finding = self.checkers.clients.check_end(self.core(), &self.checkers.agreement, self.now);
         self.violations.record(finding)?;
         if let Some(id) = self.unrepaired() {

@@ -150,6 +150,11 @@ impl Subject for Pbft {
         holdings::needs(vow)
     }
 
+    fn reported_decision(message: &Message<Replica>) -> Option<Seq> {
+        let Message::Hint(Hint::Progress(progress)) = message else { return None };
+        Some(progress.ordered)
+    }
+
     fn check(members: &Membership, shown: Shown<'_, Replica>) -> Result<(), String> {
         match shown {
             Shown::Record(Record::Fact(Fact::NewView(message)) | Record::Vow(Vow::NewView(message))) => {

@@ -5,13 +5,16 @@
 //! vow, because a sync can end between any two records, and it has to be durable when the vow is sent. A certificate
 //! may be removed once a later one replaces it, and a batch once its view is left, so of a batch it is enough that it
 //! was durable once.
+//!
+//! A report of progress has a prerequisite, too: the decision that it names. Peers ration further copies of a decision,
+//! so a replica that restarts must not need one again that it has reported.
 
 use super::{Acceptance, Rule, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use synod_kernel::{Batch, Digest, ReplicaId, Seq};
 
-/// Something that has to be durable in the log before a vow that depends on it is sent.
+/// Something that has to be durable in the log before a message that depends on it is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prerequisite {
     /// A batch, whole.
@@ -20,6 +23,8 @@ pub enum Prerequisite {
     Proof(Acceptance),
     /// A stable checkpoint: vows about sequence numbers up to this one have no prerequisites any more.
     Stable(Seq),
+    /// The decision at this sequence number, or at a later one.
+    Decision(Seq),
 }
 
 /// The checker, which knows the prerequisites in the log of each honest replica.
@@ -39,6 +44,8 @@ struct Log {
     /// The last durable certificate for each sequence number.
     proofs: BTreeMap<Seq, Acceptance>,
     stable: Seq,
+    /// The last decision that was durable at some time, in the log or as part of a state.
+    decided: Seq,
 }
 
 impl Log {
@@ -47,6 +54,7 @@ impl Log {
             match prerequisite {
                 Prerequisite::Batch(digest) => _ = self.batches.insert(digest),
                 Prerequisite::Stable(seq) => self.stable = self.stable.max(seq),
+                Prerequisite::Decision(seq) => self.decided = self.decided.max(seq),
                 Prerequisite::Proof(proof) => {
                     let last = self.proofs.entry(proof.seq).or_insert(proof);
                     if proof.ballot > last.ballot {
@@ -63,6 +71,7 @@ impl Log {
             || match prerequisite {
                 Prerequisite::Batch(digest) => self.batches.contains(digest) || *digest == Batch::null().digest(),
                 Prerequisite::Stable(_) => false,
+                Prerequisite::Decision(seq) => *seq <= self.decided,
                 Prerequisite::Proof(proof) => self.proofs.get(&proof.seq).is_some_and(|held| replaces(held, proof)),
             }
     }
@@ -72,7 +81,7 @@ impl Log {
         self.written.iter().any(|written| match (written, prerequisite) {
             (Prerequisite::Stable(stable), _) => seq <= stable,
             (Prerequisite::Proof(held), Prerequisite::Proof(proof)) => replaces(held, proof),
-            (Prerequisite::Batch(_), _) | (Prerequisite::Proof(_), _) => written == prerequisite,
+            (Prerequisite::Batch(_) | Prerequisite::Proof(_) | Prerequisite::Decision(_), _) => written == prerequisite,
         })
     }
 }
@@ -114,8 +123,13 @@ impl Prerequisites {
     /// The replica restarted from durable records that contain these prerequisites. Everything else is lost.
     pub fn recovered(&mut self, at: ReplicaId, prerequisites: Vec<Prerequisite>) {
         let log = &mut self.logs[at.index()];
-        *log = Log { batches: std::mem::take(&mut log.batches), ..Log::default() };
+        *log = Log { batches: std::mem::take(&mut log.batches), decided: log.decided, ..Log::default() };
         log.hold(prerequisites);
+    }
+
+    /// The replica goes on from the durable state after this sequence number.
+    pub fn adopted(&mut self, at: ReplicaId, seq: Seq) {
+        self.logs[at.index()].hold(vec![Prerequisite::Decision(seq)]);
     }
 
     /// An honest replica is about to write a vow that depends on the prerequisites in `needs`.
@@ -131,14 +145,14 @@ impl Prerequisites {
         Err(Violation::of(Rule::PersistBeforeSend, sentence))
     }
 
-    /// An honest replica sends a vow that depends on the prerequisites in `needs`.
+    /// An honest replica sends a vow or a report that depends on the prerequisites in `needs`.
     ///
     /// # Errors
     /// If one of them is not durable, and no stable checkpoint covers its sequence number.
-    pub fn leaves(&self, at: ReplicaId, vow: &impl Debug, needs: &[(Seq, Prerequisite)]) -> Result<(), Violation> {
+    pub fn leaves(&self, at: ReplicaId, message: &impl Debug, needs: &[(Seq, Prerequisite)]) -> Result<(), Violation> {
         let log = &self.logs[at.index()];
         let Some((_, prerequisite)) = needs.iter().find(|need| !log.holds(need)) else { return Ok(()) };
-        let sentence = format!("replica {at} sent {vow:?}, and its log does not hold durably: {prerequisite:?}");
+        let sentence = format!("replica {at} sent {message:?}, and its log does not hold durably: {prerequisite:?}");
         Err(Violation::of(Rule::PersistBeforeSend, sentence))
     }
 }

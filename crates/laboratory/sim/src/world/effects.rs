@@ -18,7 +18,7 @@ use std::time::Duration;
 use synod_driver::Output;
 use synod_kernel::ReplicaId;
 use synod_kernel::gate::LogCommand;
-use synod_kernel::process::{Effect, Input, Outbox, Process};
+use synod_kernel::process::{Completion, Effect, Input, Outbox, Process};
 use synod_kernel::process::{Memory, Message, Record};
 use synod_storage::{Disk, RECORDS_PREFIX};
 use synod_testkit::adversary::Adversary;
@@ -49,6 +49,9 @@ impl<S: Scenario> World<S> {
             Node::Honest(honest) => {
                 let Some(running) = honest.running.as_mut() else { return Ok(()) };
                 running.driver.set_time(Duration::from_micros(self.now));
+                if let Input::Start { executed: seq, .. } | Input::Done(Completion::Installed { seq, .. }) = &input {
+                    self.checkers.prerequisites.adopted(at, *seq);
+                }
                 let had_forgotten = running.driver.process().has_forgotten();
                 let before = is_repeated.then(|| (running.driver.process().clone(), input.clone()));
                 let news = match self.take_step(at, input) {

@@ -94,6 +94,12 @@ impl<S: Scenario> World<S> {
             Ok(completion) => completion,
             Err(error) => return self.broken(at, error, choose),
         };
+        if let Some(completion) = &completion {
+            self.audit_checkpoint(at, completion)?;
+            if let Some(Err(error)) = self.nodes[at.index()].body().map(|body| body.engine.renew()) {
+                return self.broken(at, error, choose);
+            }
+        }
         if completion.is_none() && self.has_small_disks() && self.disk_failed(at) {
             self.counters.add(Count::PostponedSaves);
             self.find_space(at);

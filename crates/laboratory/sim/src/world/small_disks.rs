@@ -111,6 +111,16 @@ impl<S: Scenario> World<S> {
         running.body.engine.takes(running.space.policy.intake(), request)
     }
 
+    /// Says which honest replica still takes its disk for full. All disks have space after everything has healed.
+    pub(super) fn still_full(&self) -> Option<String> {
+        let is_full = |id: &ReplicaId| {
+            let Node::Honest(honest) = &self.nodes[id.index()] else { return false };
+            honest.running.as_ref().is_some_and(|running| running.space.policy.report().is_full)
+        };
+        let id = self.core().find(is_full)?;
+        Some(format!("replica {id} takes its disk for full, although it has space again"))
+    }
+
     /// A checkpoint has found no space.
     pub(super) fn find_space(&mut self, at: ReplicaId) {
         let Node::Honest(honest) = &mut self.nodes[at.index()] else { return };

@@ -4,19 +4,24 @@
 //!
 //! The messages include those sent to others, as a faulty replica could repeat them here: the votes and proposals of
 //! the other side are among them. Nothing that the copy sends reaches the world.
+//!
+//! Some checkpoints are tried in the same way, at the moment at which they count as saved.
 
 use super::World;
 use super::node::{Node, open_log};
 use crate::checkers::{Rule, Violation};
 use crate::counters::Count;
-use crate::scenario::{Booted, Scenario};
+use crate::scenario::{Booted, Engine, Scenario};
 use std::sync::Arc;
 use synod_kernel::ReplicaId;
-use synod_kernel::process::{Effect, Input, Memory, Message, Outbox, Process};
+use synod_kernel::process::{Completion, Effect, Input, Memory, Message, Outbox, Process};
 use synod_kernel::signature::Author;
+use synod_state::map::stored::InStore;
 
 /// Messages that a copy receives, at most.
 const RECENT_MAX: usize = 64;
+/// The checkpoints at the multiples of this number are read back.
+const AUDITED_CHECKPOINTS: u64 = 12;
 
 impl<S: Scenario> World<S> {
     /// Keeps a message for trial restarts, if there are any in this run.
@@ -62,5 +67,27 @@ impl<S: Scenario> World<S> {
             }
         }
         Ok(())
+    }
+
+    /// Opens the state of an honest replica that has just saved a checkpoint, as a power cut would leave it now.
+    pub(super) fn audit_checkpoint(&mut self, at: ReplicaId, completion: &Completion) -> Result<(), Violation> {
+        let &Completion::CheckpointTaken { seq, .. } = completion else { return Ok(()) };
+        let Node::Honest(honest) = &self.nodes[at.index()] else { return Ok(()) };
+        let is_intact = self.is_honest(at) && self.has_damaged_records != Some(at);
+        if !is_intact || !seq.get().is_multiple_of(AUDITED_CHECKPOINTS) {
+            return Ok(());
+        }
+        let mut disk = honest.disk.fork();
+        disk.power_cut(|_, _| false);
+        disk.set_capacity(None);
+        let left = match self.scenario.engine(&self.setting, at, disk) {
+            Ok(Booted { executed, .. }) if executed < seq => format!("the state at {executed}"),
+            Ok(Booted { engine, .. }) if engine.state().is_none_or(|state| state.map().is_readable()) => return Ok(()),
+            Ok(_) => "a state that lacks records".to_owned(),
+            Err(error) => format!("no state: {error}"),
+        };
+        let sentence =
+            format!("replica {at} has saved the checkpoint at {seq}, and a power cut now would leave {left}");
+        self.violations.record(Err(Violation::of(Rule::Recovery, sentence)))
     }
 }

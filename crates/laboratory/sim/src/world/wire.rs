@@ -6,7 +6,7 @@
 use super::damage::flip;
 use super::memory::Flip;
 use super::{Action, World};
-use crate::checkers::{Rule, Violation};
+use crate::checkers::{Prerequisite, Rule, Violation};
 use crate::counters::Count;
 use crate::network::{LinkEnds, MAX_IN_FLIGHT};
 use crate::options::MILLISECOND;
@@ -34,6 +34,11 @@ impl<S: Scenario> World<S> {
         if self.is_honest(from) {
             if let Message::Vow(vow) = &message {
                 self.check_vow(from, vow)?;
+            }
+            if let Some(seq) = self.scenario.reported_decision(&message) {
+                let needs = [(seq, Prerequisite::Decision(seq))];
+                let finding = self.checkers.prerequisites.leaves(from, &format_args!("its progress"), &needs);
+                self.violations.record(finding)?;
             }
             self.show(from, Shown::Message(&message))?;
         }

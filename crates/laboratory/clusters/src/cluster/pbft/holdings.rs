@@ -86,14 +86,9 @@ pub(super) fn prerequisites(record: &Record<Replica>) -> Vec<Prerequisite> {
         Record::Fact(Fact::PreparedInRound(proof)) => {
             vec![Prerequisite::Proof(votes_of(proof).unwrap_or(batch_of(proof)))]
         }
-        Record::Fact(
-            Fact::Proposal(_)
-            | Fact::NewView(_)
-            | Fact::Evidence(_)
-            | Fact::Decided(_)
-            | Fact::Accepted(_)
-            | Fact::DecidedInRound(_),
-        )
+        Record::Fact(Fact::Decided(proof)) => vec![Prerequisite::Decision(proof.statement().seq)],
+        Record::Fact(Fact::DecidedInRound(proof)) => vec![Prerequisite::Decision(proof.seq())],
+        Record::Fact(Fact::Proposal(_) | Fact::NewView(_) | Fact::Evidence(_) | Fact::Accepted(_))
         | Record::Vow(Vow::Prepare(_) | Vow::Commit(_) | Vow::Checkpoint(_) | Vow::ViewChange(_) | Vow::NewView(_)) => {
             Vec::new()
         }

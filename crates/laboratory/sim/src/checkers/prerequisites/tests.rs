@@ -74,3 +74,16 @@ fn what_a_log_lost_meets_no_prerequisite() {
     checker.synced(replica(0));
     assert!(!may_leave(&checker, 3, proof(3, 0, 7)), "a crash came before the sync");
 }
+
+#[test]
+fn a_decision_may_be_reported_once_it_is_synced_or_is_part_of_a_state() {
+    let decision = |seq| Prerequisite::Decision(Seq::new(seq));
+    let mut checker = Prerequisites::new(1);
+    checker.written(replica(0), vec![decision(2)]);
+    assert!(!may_leave(&checker, 2, decision(2)));
+    checker.synced(replica(0));
+    assert!(may_leave(&checker, 2, decision(2)));
+    assert!(!may_leave(&checker, 3, decision(3)));
+    checker.adopted(replica(0), Seq::new(8));
+    assert!(may_leave(&checker, 8, decision(8)));
+}
