@@ -84,6 +84,8 @@ pub enum Rule {
     /// Below a declared prefix a client stores exactly the values that name the accepted generation, and after a
     /// restore none until the owner declares again. Only the undo of its first declaration ends a rule.
     Encryption,
+    /// On handover connections, each key of a member gets answers up to its allowances, and then has to wait.
+    Allowances,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
     /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.

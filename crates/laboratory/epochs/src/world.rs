@@ -10,6 +10,7 @@ mod clocks;
 mod driver;
 mod erasures;
 mod faults;
+mod floods;
 mod handover;
 mod host;
 mod leases;
@@ -19,6 +20,7 @@ mod operators;
 mod prefixes;
 mod reads;
 mod reports;
+mod spoiled_logs;
 mod theft;
 mod traps;
 
@@ -136,6 +138,7 @@ enum Event {
     /// The liars look whether a tick has begun after this one.
     FalseTick(u64),
     Erasure,
+    Flood,
     Fault,
     Heal,
     Review,
@@ -271,6 +274,9 @@ impl World {
                 self.after(MILLISECOND, Event::FalseTick(0));
             }
         }
+        if !self.plan.liars.is_empty() {
+            self.after(SECOND, Event::Flood);
+        }
         self.after(0, Event::Fault);
         self.after(self.weather.heals_at, Event::Heal);
         while !self.is_complete
@@ -345,6 +351,7 @@ impl World {
                 self.on_theft();
                 Ok(())
             }
+            Event::Flood => self.on_flood(),
             Event::Fault => self.on_fault(),
             Event::Heal => {
                 self.weather.network.heal();

@@ -17,7 +17,7 @@ use synod_etcd::{Answer, Error, Operation, Request, RequestOp, Revision, TxnRequ
 use synod_kernel::{Digest, plain};
 use synod_kv as kv;
 
-/// The declared prefixes after the last operation. No prefix of a run lies inside another.
+/// The declared prefixes after the last operation.
 #[derive(Default)]
 pub(crate) struct Prefixes {
     declared: BTreeMap<Bytes, Declared>,
@@ -51,6 +51,22 @@ impl Prefixes {
 
     pub(crate) fn get(&self, prefix: &[u8]) -> Option<Declared> {
         self.declared.get(prefix).copied()
+    }
+
+    /// The declaration of the longest prefix of a key that is in force, or else any that has ended.
+    pub(crate) fn rule_for(&self, key: &[u8]) -> Option<Declared> {
+        self.around(key).max_by_key(|it| it.state != RuleState::Ended)
+    }
+
+    /// The declarations for the prefixes of a key, with the shortest prefix first.
+    fn around(&self, key: &[u8]) -> impl Iterator<Item = Declared> {
+        self.declared.iter().filter(move |(prefix, _)| key.starts_with(prefix)).map(|(_, declared)| *declared)
+    }
+
+    /// Whether another owner has a rule in force within a prefix or around it.
+    fn is_taken(&self, prefix: &[u8], owner: usize) -> bool {
+        let mut foreign = self.declared.iter().filter(|(_, it)| it.owner != owner && it.state != RuleState::Ended);
+        foreign.any(|(other, _)| other.starts_with(prefix) || prefix.starts_with(other))
     }
 
     /// Checks the result of an operation that a store at the level of declarations has executed, and applies it.
@@ -94,9 +110,7 @@ impl Prefixes {
     }
 
     fn check_write(&mut self, epoch: usize, key: &Bytes, value: &Bytes, is_taken: bool, result: &Bytes) -> Verdict {
-        let Some((_, declared)) = self.declared.iter().find(|(prefix, _)| key.starts_with(prefix)) else {
-            return Ok(());
-        };
+        let Some(declared) = self.rule_for(key) else { return Ok(()) };
         let names = |generation| value.starts_with(&naming(generation, &[]));
         let (is_allowed, event) = match declared.state {
             RuleState::Ended => (true, "values taken after an undo has ended a rule"),
@@ -110,6 +124,9 @@ impl Prefixes {
         self.events.push(event);
         self.events
             .extend((!is_allowed && declared.epoch < epoch).then_some("values refused by an earlier epoch's rule"));
+        if !is_allowed && self.around(key).last().is_some_and(|innermost| innermost.state == RuleState::Ended) {
+            self.events.push("values refused by the rule around an ended one");
+        }
         Ok(())
     }
 
@@ -157,6 +174,7 @@ impl Prefixes {
         let in_force = earlier.filter(|it| it.state != RuleState::Ended);
         let (is_allowed, event) = match in_force {
             _ if replaces != earlier.map(|it| it.digest) => (false, "outdated declarations declined"),
+            None if self.is_taken(&prefix, new.owner) => (false, "declarations that overlap another owner's declined"),
             None => (true, "prefixes declared"),
             Some(old) if old.owner != new.owner => (false, "declarations of another owner's prefix declined"),
             Some(old) if old.generation >= new.generation => (false, "outdated declarations declined"),

@@ -13,6 +13,8 @@ use synod_kernel::{Digest, Encode};
 pub(crate) const SECRET: &[u8] = b"s/";
 /// A prefix for plain values, which only the thief declares.
 pub(crate) const PUBLIC: &[u8] = b"p/";
+/// A prefix within each of those two. Only the thief declares them.
+pub(crate) const INNER: [&[u8]; 2] = [b"s/a", b"p/a"];
 /// What an encrypted value has before its generation. The store's constants are not used, so that they are checked.
 const HEADER: &[u8] = b"\0synod\x01";
 

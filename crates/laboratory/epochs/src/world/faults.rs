@@ -165,6 +165,7 @@ impl World {
                 self.note(End::Host(host), "lost disks", "");
             }
         }
+        self.perhaps_set_marker_back(host);
         let outage = self.dice.between(0, 400 * MILLISECOND);
         self.after(outage, Event::Boot(host));
     }

@@ -152,7 +152,7 @@ impl Host {
     }
 
     /// What marks the files of this host. Each epoch has a log of its own.
-    fn identity(&self, epoch: Epoch) -> Identity {
+    pub(super) fn identity(&self, epoch: Epoch) -> Identity {
         Identity { cluster: self.chain.current().scope().domain.cluster.0, replica: 0, incarnation: 1 + epoch.get() }
     }
 }
@@ -403,9 +403,14 @@ impl World {
         let executed = executor.executed();
         let state = executor.service().root();
         let has_seen_switch = coordinator.has_seen_switch();
-        let OpenLog { log, records, start, is_lost } = match self.open_log(host, executed, has_seen_switch) {
-            Ok(opened) => opened,
-            Err(error) => return self.on_disk_error(host, &error),
+        let intact = self.perhaps_spoil_log(host);
+        let OpenLog { log, records, start, is_lost } = match (self.open_log(host, executed, has_seen_switch), intact) {
+            (Ok(opened), _) => opened,
+            (Err(error), None) => return self.on_disk_error(host, &error),
+            (Err(_), Some(intact)) => {
+                self.repair_disk(host, intact);
+                return Ok(());
+            }
         };
         ensure!(
             !is_lost || start == Start::Resumed(Memory::Lost),

@@ -5,7 +5,7 @@
 
 use super::{Event, Frame, MILLISECOND, World, epoch_of};
 use crate::plan::{
-    ACCOMPLICE, ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, Owner, PUPPET, SUSPECT, THIEF, TRAITOR,
+    ACCOMPLICE, ADMINISTRATOR, CHANGES, COLLEAGUES, GUEST, HEIR, Owner, PUPPET, SUSPECT, TENANT, THIEF, TRAITOR, WORKER,
 };
 use crate::plan::{alone, client_id, draw_rights, number, operator_name, register};
 use bytes::Bytes;
@@ -204,7 +204,7 @@ impl World {
     fn draw_plot(&mut self) -> Action {
         let rights = Rights { administer: self.dice.percent(50), ..Rights::full() };
         let is_joint = self.plan.shapes[epoch_of(&self.longest)].government.is_joint();
-        match self.dice.below(if is_joint { 14 } else { 11 }) {
+        match self.dice.below(if is_joint { 18 } else { 11 }) {
             0 | 1 => register(PUPPET, rights),
             2 => Action::Grant { client: client_id(self.dice.pick(&[TRAITOR, PUPPET])), rights },
             3 => Action::Revoke { client: self.draw_victim() },
@@ -217,7 +217,12 @@ impl World {
             }
             5..=10 => self.draw_squat(rights),
             11 => Action::Renew { operator: operator_name(TRAITOR) },
-            _ => Action::Execute { operations: vec![self.draw_write(); 2] },
+            12 | 13 => Action::Execute { operations: vec![self.draw_write(); 2] },
+            // A grant to such a client, or a budget for the thief that shares its account, has to end this proposal.
+            _ => {
+                let client = client_id(self.dice.pick(&[SUSPECT, GUEST, TENANT, TENANT]));
+                Action::Budget { client, change: self.draw_budget() }
+            }
         }
     }
 
@@ -258,6 +263,6 @@ fn is_wanted(action: &Action) -> bool {
         Action::Revoke { client } | Action::Resume { client } => is_among(client, &[SUSPECT, GUEST]),
         Action::Renew { operator } => *operator != operator_name(TRAITOR),
         Action::Execute { operations } => operations.len() == 1,
-        Action::Budget { .. } => true,
+        Action::Budget { client, .. } => is_among(client, &[THIEF, WORKER]),
     }
 }

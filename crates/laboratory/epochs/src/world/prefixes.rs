@@ -7,7 +7,7 @@ use super::World;
 use super::theft::SHORT;
 use crate::checker::Verdict;
 use crate::plan::{ADMINISTRATOR, OWNER, THIEF, client_id};
-use crate::service::encryption::{PUBLIC, SECRET, declaration, encoded, naming};
+use crate::service::encryption::{INNER, PUBLIC, SECRET, declaration, encoded, naming};
 use bytes::Bytes;
 use synod_etcd::encryption::{EncryptionRequest, RuleState};
 use synod_etcd::{Operation, PutRequest, RequestOp, TxnRequest};
@@ -31,11 +31,15 @@ impl World {
         self.submit_by_any_path(client, vec![operation])
     }
 
-    /// The thief declares a prefix of others or rotates it, or tries alone to end the owner's rule.
+    /// The thief declares a prefix of others or one within it, rotates it, or tries alone to end the owner's rule.
     pub(super) fn seize_prefix(&mut self) {
         let operation = match self.dice.below(8) {
             0 => encoded(EncryptionRequest::End { prefix: Bytes::from_static(SECRET) }),
             1 => self.declare(THIEF, SECRET),
+            2..=4 => {
+                let prefix = self.dice.pick(&INNER);
+                self.declare(THIEF, prefix)
+            }
             _ => self.declare(THIEF, PUBLIC),
         };
         let frame = self.sign(client_id(THIEF), vec![operation]);
@@ -55,7 +59,7 @@ impl World {
     fn draw_write_below_prefix(&mut self) -> Bytes {
         let prefix = self.dice.pick(&[SECRET, SECRET, PUBLIC]);
         let key = Bytes::from([prefix, self.dice.pick(&[b"a", b"b"])].concat());
-        let value = self.draw_value_below(prefix);
+        let value = self.draw_value_for(&key);
         let put = PutRequest { key: key.clone(), value: value.clone(), ..PutRequest::default() };
         let branch = vec![RequestOp::Put(put.clone())];
         let encoded = match self.dice.below(4) {
@@ -68,8 +72,8 @@ impl World {
     }
 
     /// A plain value, or one that names the current generation, the one before or the one after.
-    fn draw_value_below(&mut self, prefix: &[u8]) -> Bytes {
-        let current = self.checker.model.data.prefixes.get(prefix).map_or(1, |it| it.generation);
+    fn draw_value_for(&mut self, key: &[u8]) -> Bytes {
+        let current = self.checker.model.data.prefixes.rule_for(key).map_or(1, |it| it.generation);
         let value = self.draw_value(SHORT);
         match self.dice.below(8) {
             0 | 1 => value,

@@ -108,7 +108,7 @@ impl World {
     fn use_store(&mut self) {
         let key = self.draw_key();
         let id = draw_lease(&mut self.dice);
-        let operations = match self.dice.below(17) {
+        let operations = match self.dice.below(19) {
             0 => vec![Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
             1..=3 => vec![self.put(key, SHORT, id)],
             4 => vec![delete(KeyRange::one(key))],
@@ -122,6 +122,8 @@ impl World {
             }
             // It consumes what others have produced, as the consumer of a queue does.
             11 => vec![delete(KeyRange { key: "m".into(), range_end: "n".into() })],
+            // Long values are alike, so this one could become a delta against the thief's, or the thief's against it.
+            12 | 13 => vec![self.put("m0".into(), LONG, LeaseId::NONE)],
             _ => vec![self.put(key, SHORT, LeaseId::NONE)],
         };
         self.call(TENANT, operations);
@@ -156,6 +158,7 @@ impl World {
             21..=23 => vec![Operation::Auth(AuthRequest::UserChangePassword { name, password })],
             24 => vec![Operation::Auth(AuthRequest::UserPassword { name })],
             25..=27 => return self.usurp(key),
+            28..=30 => vec![self.put("m0".into(), LONG, LeaseId::NONE)],
             _ => vec![self.put(key, SHORT, LeaseId::NONE)],
         };
         self.call(THIEF, operations);
@@ -222,7 +225,7 @@ impl World {
     }
 
     /// A new value for one of the two budgets. Without the edition, the replicas have to deny it.
-    fn draw_budget(&mut self) -> BudgetChange {
+    pub(super) fn draw_budget(&mut self) -> BudgetChange {
         match self.dice.percent(50) {
             true => BudgetChange { live_bytes: Some(self.dice.pick(&[4_000, 20_000])), history_bytes: None },
             false => BudgetChange { live_bytes: None, history_bytes: Some(self.dice.pick(&[25_000, 200_000])) },

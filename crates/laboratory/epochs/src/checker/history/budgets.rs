@@ -152,6 +152,9 @@ impl Budgets {
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
         self.check_refunds(plan, agreed, changes, log, &accounts)?;
+        if let [only] = applied {
+            self.check_whole_value(plan, agreed, only, changes, &accounts)?;
+        }
         self.events.extend(accounts.iter().any(Account::is_shared).then_some("batches with a shared account"));
         self.accounts = Some(accounts);
         let after = reference.used_bytes();
@@ -193,6 +196,32 @@ impl Budgets {
                 self.events.push("refunds for displaced values");
             }
         }
+        Ok(())
+    }
+
+    /// Checks that a value which a put of another account has replaced is charged in full, so that the charge tells
+    /// nothing about that put. The bounds are too wide for this, too, so the put has to be alone in its batch.
+    fn check_whole_value(
+        &mut self,
+        plan: &Plan,
+        agreed: &Agreed<'_>,
+        only: &Applied,
+        changes: &Changes,
+        accounts: &[Account],
+    ) -> Verdict {
+        let Some(Operation::Put(put)) = only.etcd_request().map(|request| request.operation) else { return Ok(()) };
+        let Some([.., old, new]) = changes.keys.get(&put.key).map(Vec::as_slice) else { return Ok(()) };
+        let is_written = matches!(only.answer(), Some(Answer::Put(_))) && new.has_edition;
+        let (Some(writer), Some(before)) = (old.client(), self.accounts.as_deref()) else { return Ok(()) };
+        let account = plan.account_of(writer);
+        let is_foreign = account != plan.account_of(only.author);
+        if !is_written || !is_foreign || agreed.batch.requests().len() > 1 {
+            return Ok(());
+        }
+        let charged = used(accounts, account).history_bytes.saturating_sub(used(before, account).history_bytes);
+        let bytes = new.replaced_bytes.unwrap_or(0) as u64;
+        ensure!(charged >= bytes, Budgets, "another account replaces {bytes} bytes of {writer}, which pays {charged}");
+        self.events.push("values replaced by another account");
         Ok(())
     }
 

@@ -1,0 +1,70 @@
+//! A liar asks questions without end on handover connections, with its own key and with that of its client.
+//!
+//! The numbers are those of docs/auditing/bounds.md. All questions of a flood arrive at one instant, so no allowance is
+//! paid back meanwhile. They are only paced, because their answers would show nothing.
+
+use super::host::CHUNK_BYTES;
+use super::{End, Event, SECOND, World};
+use crate::checker::{Verdict, ensure};
+use crate::plan::{Member, Owner};
+use std::time::Duration;
+use synod_driver::{Asker, Role};
+use synod_handover::Question;
+use synod_kernel::process::KeyRange;
+
+/// How many questions one key gets answered at once: each counts as 1 KiB of the 8 MiB, and the last may exceed them.
+const ANSWERS_MAX: usize = (8 << 10) + 1;
+/// How many chunks follow the other questions. Together they are a small part of their own allowance.
+const CHUNKS: usize = 64;
+
+impl World {
+    /// Perhaps has a liar flood a correct replica of its epoch.
+    pub(super) fn on_flood(&mut self) -> Verdict {
+        let pause = self.dice.between(0, 4 * SECOND);
+        self.after(pause, Event::Flood);
+        let liar = self.dice.pick(&self.plan.liars);
+        let host = self.dice.below(self.hosts.len());
+        let Some(running) = self.hosts[host].running().filter(|_| self.is_correct(host)) else { return Ok(()) };
+        let Some((_, member)) = self.plan.seat(running.epoch, liar) else { return Ok(()) };
+        self.flood(host, member)
+    }
+
+    fn flood(&mut self, host: usize, liar: Member) -> Verdict {
+        let now = Duration::from_micros(self.now);
+        let epoch = self.hosts[host].chain.epoch();
+        let Some(process) = &mut self.hosts[host].process else { return Ok(()) };
+        let coordinator = &mut process.coordinator;
+        let keys = [Owner::Transport, Owner::ClockTransport].map(|owner| owner(liar.host, liar.rotations).public());
+        // A descriptor in an early format names no clients of replicas.
+        let known = keys.into_iter().filter(|key| coordinator.directory().find(key).is_some());
+        let mut askers: Vec<Asker> = known.map(Asker::new).collect();
+        let survey = Question::Survey { epoch, wants_states: true };
+
+        let mut waits = vec![Duration::ZERO; askers.len()];
+        for _ in 0..ANSWERS_MAX + 2 {
+            for (asker, last_wait) in askers.iter().zip(&mut waits) {
+                let wait = coordinator.pace(asker, &survey, CHUNK_BYTES, now);
+                let is_steady = last_wait.is_zero() || wait == *last_wait;
+                ensure!(is_steady, Allowances, "a question has to wait {last_wait:?}, and {wait:?} if it is repeated");
+                *last_wait = wait;
+            }
+        }
+        let is_bounded = waits.iter().all(|wait| !wait.is_zero());
+        ensure!(is_bounded, Allowances, "host {host} takes more than {ANSWERS_MAX} questions of one key at once");
+
+        let Some(asker) = askers.first_mut() else { return Ok(()) };
+        if let Err(error) = coordinator.admit(asker, Role::Replica) {
+            return self.on_disk_error(host, &error);
+        }
+        coordinator.survey(asker, epoch, true);
+        if let Some(&seq) = asker.states().keys().next() {
+            let chunk = Question::Chunk { seq, range: KeyRange::all() };
+            for _ in 0..CHUNKS {
+                let wait = coordinator.pace(asker, &chunk, CHUNK_BYTES, now);
+                ensure!(wait.is_zero(), Allowances, "a chunk has to wait {wait:?} because of other questions");
+            }
+        }
+        self.note(End::Host(host), "floods of questions", format_args!("from host {}", liar.host));
+        Ok(())
+    }
+}
