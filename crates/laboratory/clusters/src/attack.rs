@@ -158,7 +158,7 @@ impl Attack {
                 options.restless = true;
             }
             "late-rival" => {}
-            "false-acceptances" => leave_room_for_contest(options, parameters),
+            "false-acceptances" | "shade-reports" => leave_room_for_contest(options, parameters),
             "leave-gap" => {
                 options.heal_at = 10 * SECOND;
                 options.load.pause_max = 0;

@@ -7,6 +7,7 @@ mod checkpoints;
 mod collector;
 mod commits;
 mod conspire;
+mod contest;
 mod equivocate;
 mod excuses;
 mod flood;

@@ -2,7 +2,6 @@
 //! hears.
 
 mod answers;
-mod contest;
 mod echoes;
 mod hiding;
 mod offers;

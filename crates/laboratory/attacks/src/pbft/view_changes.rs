@@ -1,19 +1,22 @@
 //! Sends false view-change messages, different ones to each replica, and starts views from the emptiest messages.
 //!
 //! A view-change message may leave out prepared certificates, contain older ones, or name an older checkpoint; each of
-//! these is well-formed. With f: a strong quorum of view-change messages includes one of an honest replica that reports
-//! what was decided. With f+1: a corrupted primary finds a quorum without one, its accomplices vote for its proposals,
-//! and what clients were told is overwritten. [PBFT-OSDI99 §4.4]
+//! these is well-formed. The corrupted replicas may also begin a contest. With f: a strong quorum of view-change
+//! messages includes one of an honest replica that reports what was decided. With f+1: a corrupted primary finds a
+//! quorum without one, its accomplices vote for its proposals, and what clients were told is overwritten.
+//! [PBFT-OSDI99 §4.4]
 
 use super::catalogue::HERE;
+use super::contest::Contest;
 use super::forge::{Chorus, ViewChanges, overhear, overwrite, provoke, sign, tell};
 use crate::description::Description;
 use crate::strings::{any, receivers, wishes};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use synod_kernel::{Certificate, Effect, Input, Message, Outbox, ReplicaId, Request, Seq};
+use core::time::Duration;
+use synod_kernel::{Address, Certificate, Effect, Input, Message, Outbox, ReplicaId, Request, Seq};
 use synod_protocols::pbft::{Checkpoint, JustifiedViewChange, Prepare, Replica, ViewChange, Vow};
-use synod_testkit::adversary::{Adversary, ByzantineReplicas};
+use synod_testkit::adversary::{Adversary, ByzantineReplicas, Letter};
 use synod_testkit::chooser::Chooser;
 
 pub(super) const DESCRIPTION: Description = Description {
@@ -41,6 +44,7 @@ pub struct ShadeReports {
     chorus: Chorus,
     checkpoints: Vec<Certificate<Checkpoint>>,
     prepared: BTreeMap<Seq, Vec<Certificate<Prepare>>>,
+    contest: Contest,
 }
 
 impl ShadeReports {
@@ -133,6 +137,7 @@ impl Adversary<Replica> for ShadeReports {
         for effect in wishes(byzantine, at, input) {
             match effect {
                 Effect::Send { to, message: Message::Vow(Vow::ViewChange(justified)) } => {
+                    self.learn(justified.vote().statement());
                     for to in receivers(byzantine, at, to) {
                         self.depart(byzantine, at, to, &justified, choose, out);
                     }
@@ -152,5 +157,15 @@ impl Adversary<Replica> for ShadeReports {
                 effect => out.append([effect]),
             }
         }
+    }
+
+    fn delay(
+        &mut self,
+        byzantine: &ByzantineReplicas<Replica>,
+        link: (Address, Address),
+        letter: Letter<'_, Replica>,
+        choose: &mut dyn Chooser,
+    ) -> Duration {
+        if self.contest.holds(byzantine, link, &letter, choose) { Duration::MAX } else { Duration::ZERO }
     }
 }

@@ -7,9 +7,9 @@
 //! f+1 reports of a batch include a true one. With f+1: they make a new view replace what a client has believed.
 
 use super::HERE;
-use super::contest::Contest;
 use super::offers::{Hop, SplitOffers};
 use crate::description::Description;
+use crate::pbft::contest::Contest;
 use crate::pbft::forge::{ViewChanges, sign, tell};
 use crate::strings::{any, keep, receivers, say};
 use alloc::collections::BTreeMap;
@@ -53,8 +53,6 @@ pub(super) struct FalseAcceptances {
     seen: BTreeMap<Seq, Vec<Digest>>,
     /// The true reports of earlier views that have certificates.
     old: Vec<ViewChange>,
-    /// Whether there is a contest. That is drawn when the first message is sent.
-    has_contest: Option<bool>,
     contest: Contest,
 }
 
@@ -227,13 +225,7 @@ impl Adversary<Replica> for FalseAcceptances {
         letter: Letter<'_, Replica>,
         choose: &mut dyn Chooser,
     ) -> Duration {
-        let has_first_primary = byzantine.contains(byzantine.membership().primary(View::default()));
-        let has_contest = *self.has_contest.get_or_insert_with(|| has_first_primary && choose.choose("contest", 4) > 0);
-        if has_contest
-            && let Letter::Message(message) = letter
-            && self.contest.holds(byzantine, link, message, choose)
-        {
-            // The message arrives when the adversary loses its control of the network.
+        if self.contest.holds(byzantine, link, &letter, choose) {
             return Duration::MAX;
         }
         self.offers.delay(byzantine, link, letter, choose)
