@@ -1,6 +1,7 @@
 //! Owners, readers and thieves around a real store without replicas.
 #![allow(clippy::unwrap_used)]
 
+mod drafts;
 mod files;
 mod following;
 mod inheriting;
@@ -128,6 +129,12 @@ impl Replicas {
     fn force(&self, declaration: &Declaration) {
         self.forget(&declaration.terms.prefix);
         self.take(declaration);
+    }
+
+    /// Ends the rule of a prefix, and leaves its declaration.
+    fn end(&self, prefix: &'static str) {
+        let answer = self.answer(ClientId::new([9; 32]), EncryptionRequest::End { prefix: prefix.into() });
+        assert_eq!(answer, EncryptionResponse::Done);
     }
 
     fn forget(&self, prefix: &Bytes) {

@@ -146,3 +146,53 @@ fn a_reader_recovers_the_secrets_that_a_stolen_owner_has_kept_from_the_shares() 
     let reads = |heir: &Party| Keyring::of_recovery(&[heir.recover(&spoilt, &key, &[])], &key).decrypt(b"s/k", &stored);
     assert!(reads(&reader).is_ok() && reads(&stranger).is_err());
 }
+
+#[test]
+fn a_folder_takes_the_prefixes_of_both_owners_while_a_recovery_is_half_done() {
+    let [stolen, reader, heir] = [1, 2, 3].map(Party::new);
+    let key = RecoveryKey::generate();
+    let [first, left] = ["s/", "t/"].map(|prefix| stolen.declare(prefix, &key, &[&reader]));
+    let recovered = heir.recover(&first, &key, &[&reader]);
+    let mut memory = trusting(&stolen);
+    memory.take_all(vec![recovered.clone(), left.clone()], &reader.identity);
+    assert!(memory.declarations().eq([&recovered, &left]));
+}
+
+#[test]
+fn a_prefix_moves_to_a_new_succession_only_in_the_folder_of_its_owner_that_has_founded_it() {
+    let [owner, reader] = [1, 2].map(Party::new);
+    let first = owner.declare("s/", &RecoveryKey::generate(), &[&reader]);
+    let key = RecoveryKey::generate();
+    let examine = |party: &Party, own: &RecoveryKey| {
+        let mut memory = Memory { own: Some(party.found(own)), ..trusting(party) };
+        memory.insist_on(first.clone());
+        memory.examine(&party.declare("s/", &key, &[]), &party.identity)
+    };
+    assert_eq!(examine(&owner, &key), Ok(()));
+    assert_eq!(examine(&owner, &RecoveryKey::generate()), Err(Distrust::Foreign), "a thief has founded it");
+    assert_eq!(examine(&reader, &key), Err(Distrust::Foreign), "the prefix is somebody else's");
+}
+
+#[test]
+fn an_appointment_that_no_declaration_has_yet_outranks_the_stolen_owner() {
+    let [stolen, heir] = [1, 2].map(Party::new);
+    let key = RecoveryKey::generate();
+    let first = stolen.declare("s/", &key, &[&heir]);
+    let mut memory = Memory { own: Some(heir.recover(&first, &key, &[]).terms.succession), ..Memory::default() };
+    memory.insist_on(first.clone());
+    assert_eq!(memory.examine(&stolen.amend(&first, Draft::rotate), &heir.identity), Err(Distrust::Outranked));
+    assert_eq!(memory.succession_of(stolen.keys()), None);
+}
+
+#[test]
+fn a_withdrawal_forgets_no_other_prefix_and_no_other_owner() {
+    let [owner, other] = [1, 2].map(Party::new);
+    let key = RecoveryKey::generate();
+    let [outer, inner] = ["s/", "s/inner/"].map(|prefix| owner.declare(prefix, &key, &[]));
+    let mut memory = trusting(&other);
+    memory.insist_on(outer);
+    memory.insist_on(inner.clone());
+    memory.withdraw(owner.keys().fingerprint(), &["s/".into()]);
+    assert!(memory.declarations().eq([&inner]));
+    assert!(memory.awaited().eq([other.keys().fingerprint()]));
+}

@@ -111,3 +111,34 @@ fn a_box_opens_only_for_its_reader_its_prefix_and_its_purpose() {
     neutral[0] = 1;
     assert!(seal(&neutral, Purpose::Reading, b"a/", &[7; 32]).is_none());
 }
+
+#[test]
+fn a_rule_that_has_ended_leaves_its_keys_to_the_shorter_prefix_and_hides_no_later_one() {
+    let owner = Party::new(1);
+    let key = RecoveryKey::generate();
+    let outer = owner.declare("s/", &key, &[]);
+    let replicas = Replicas::default();
+    replicas.take(&outer);
+    for prefix in ["a/", "s/inner/"] {
+        replicas.take(&owner.declare(prefix, &key, &[]));
+        replicas.end(prefix);
+    }
+    let mut memory = Memory::default();
+    memory.insist_on(outer.clone());
+    let keyring = Keyring::new(&memory, &owner.identity, &replicas.rules());
+    assert_eq!(keyring.writer_of(b"s/inner/k"), Ok(Some(outer.terms.accepted[0])));
+    assert_eq!(keyring.examine(b"s/inner/k", b"open"), Ok(Stored::Plain));
+    assert!(keyring.has_secrets_for(b"s/inner/k"));
+    assert!(keyring.covers_any(b"a", None) && !keyring.covers_any(b"a", Some(b"b")));
+}
+
+#[test]
+fn a_value_with_the_secret_of_a_shorter_prefix_is_read_and_needs_a_rewrite() {
+    let owner = Party::new(1);
+    let key = RecoveryKey::generate();
+    let [outer, inner] = ["a/", "a/b/"].map(|prefix| owner.declare(prefix, &key, &[]));
+    let stored = encrypted(&keyring_of(&owner, &[&outer]), "a/b/k", b"v");
+    let keyring = keyring_of(&owner, &[&outer, &inner]);
+    assert_eq!(keyring.examine(b"a/b/k", &stored), Ok(Stored::Decrypted { value: "v".into(), is_current: false }));
+    assert!(!keyring.lacks_secret_of(b"a/b/k", &stored));
+}
