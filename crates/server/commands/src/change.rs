@@ -116,4 +116,4 @@ fn exchanged_key(
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -110,3 +110,6 @@ fn own_key(folder: &Path) -> Result<(String, SecretKey), Failure> {
     let chain = folders::chain(folder)?;
     folders::operator(folder, chain.current().contents()).map(|(entry, key)| (entry.name.clone(), key))
 }
+
+#[cfg(test)]
+mod tests;

@@ -169,3 +169,6 @@ fn stale() -> Failure {
 fn advise_to_apply(sentence: &str, file: &Path, digest: &Digest) -> Result<(), Failure> {
     next(sentence, format_args!("apply {} --dir FOLDER --expect {}", typed(file), hex::encode(digest.0)))
 }
+
+#[cfg(test)]
+mod tests;

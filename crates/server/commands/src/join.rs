@@ -288,3 +288,6 @@ fn store(role: Role, folder: &Path, file: &ClusterFile, chain: &Chain) -> Result
         Role::Replica | Role::Client => Ok(()),
     }
 }
+
+#[cfg(test)]
+mod tests;

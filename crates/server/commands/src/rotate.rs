@@ -96,3 +96,6 @@ fn next_key(folder: &Path, file: &'static str, what: impl AsRef<str>) -> Result<
     synod_folders::write_key(&path, what.as_ref(), &seed)?;
     Ok(seed)
 }
+
+#[cfg(test)]
+mod tests;

@@ -108,3 +108,6 @@ pub(crate) fn replica_with_operator(cluster: &Cluster, position: u16) -> String 
 pub(crate) fn tolerates_lies(cluster: &Cluster) -> bool {
     !Weakness::of_epoch(cluster).contains(&Weakness::SingleReplica)
 }
+
+#[cfg(test)]
+mod tests;

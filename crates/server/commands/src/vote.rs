@@ -458,3 +458,6 @@ fn not_joint() -> Failure {
     let why = "this needs joint governance; adopt it with `synod change propose --governance joint`";
     Failure::new(Cause::Configuration, why)
 }
+
+#[cfg(test)]
+mod tests;

@@ -181,3 +181,6 @@ pub(crate) fn finish_rotation(dir: &Path, chain: &Chain) -> Result<(), Failure> 
     let _ = fs::remove_dir(dir.join(NEXT_FOLDER));
     say("The cluster has the operator's new key, so the old one was deleted. Destroy its backups, too.")
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,9 +1,12 @@
 //! Edits give the successors that they name, and plans show them or refuse them.
 #![allow(clippy::unwrap_used)]
 
+mod approvals;
 mod carriers;
 mod edition;
+pub(crate) mod fixtures;
 mod inheritance;
+mod survivors;
 mod tolerance;
 
 use super::consents::Consents;
@@ -25,11 +28,11 @@ use synod_kernel::{Digest, Protocol, Seq};
 const NAMES: [&str; 7] = ["alice", "bob", "carol", "dave", "erin", "frank", "grace"];
 const PROPOSED_MS: u64 = 1_000_000_000;
 
-fn seed(owner: u8, purpose: u8) -> SecretSeed {
+pub(crate) fn seed(owner: u8, purpose: u8) -> SecretSeed {
     SecretSeed::new([8 * owner + purpose; 32])
 }
 
-fn card(owner: u8) -> Card {
+pub(crate) fn card(owner: u8) -> Card {
     let endpoints = Endpoints { address: format!("10.0.{owner}.1:7600"), admin: "127.0.0.1:7601".to_owned() };
     let own = (0..5).map(|purpose| seed(owner, purpose)).chain(replica_client_seeds(&seed(owner, 1)));
     unsigned_card(owner, endpoints).signed(&own.collect::<Vec<_>>())
@@ -78,8 +81,13 @@ fn signed(size: u8, draft: Draft) -> Chain {
 /// The successor and its plan, or the refusal.
 fn propose(chain: &Chain, edits: &Edits) -> Result<(Successor, String), String> {
     let cluster = chain.current();
-    let (name, expires_ms, last_seq) = (cluster.digest(), 2 * PROPOSED_MS, Seq::new(9));
-    let succession = Succession { cluster: name, predecessor: name, proposed_ms: PROPOSED_MS, expires_ms, last_seq };
+    let succession = Succession {
+        cluster: chain.clusters()[0].digest(),
+        predecessor: cluster.digest(),
+        proposed_ms: PROPOSED_MS,
+        expires_ms: 2 * PROPOSED_MS,
+        last_seq: Seq::new(9),
+    };
     let successor = edits.members(cluster).and_then(|members| edits.successor(cluster, members, succession));
     let successor = successor.map_err(|failure| failure.message().unwrap().to_owned())?;
     let plan = Plan::new(chain, &successor, &edits.cards().cloned().collect::<Vec<_>>())?.to_string();

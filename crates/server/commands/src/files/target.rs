@@ -198,3 +198,6 @@ fn duplicate(stream: impl AsFd) -> io::Result<File> {
 fn to_terminal() -> Failure {
     misuse("this file is binary, and is not written to a terminal; name a file, or redirect the output")
 }
+
+#[cfg(test)]
+mod tests;

@@ -353,3 +353,6 @@ pub(crate) fn altered(descriptor: &Descriptor, card: &Card) -> Option<&'static s
     });
     [(has_replica, "replica"), (has_administrator, "administrator")].iter().find(|(has, _)| !has).map(|it| it.1)
 }
+
+#[cfg(test)]
+mod tests;

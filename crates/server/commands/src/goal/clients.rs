@@ -295,3 +295,6 @@ async fn revoked_key(client: &Client, wanted: &file::Client) -> Result<ClientId,
     let names = Auditor::of(client.clone())?.names().await?;
     names.find(&wanted.identity.fingerprint.to_string()).or_else(|_| names.find(&wanted.name))
 }
+
+#[cfg(test)]
+mod tests;

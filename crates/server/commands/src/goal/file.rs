@@ -312,3 +312,6 @@ impl Reader<'_> {
         Ok(Restore { line: self.line(time), time: parsed, first_revision: *first_revision })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -171,3 +171,6 @@ fn check_survivors(
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

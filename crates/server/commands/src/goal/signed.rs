@@ -267,3 +267,6 @@ impl SignedFolder {
 fn short(digest: &Digest) -> String {
     hex::encode(&digest.0[..8])
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,5 +1,6 @@
 //! Whoever carries or assembles the files can hide nothing, and can put nothing into another's name unnoticed.
 
+use super::fixtures::{SHOP, client_card, writer};
 use super::*;
 use crate::ceremony::provenance::{Unsigned, check_texts};
 use crate::ceremony::retention::{fingerprint_of, is_called};
@@ -197,4 +198,40 @@ fn a_client_that_is_named_after_anothers_fingerprint_is_not_taken_for_it() {
     };
     let [one, other] = [5, 6].map(|owner| fingerprint_of(&client(owner, String::new())));
     assert_eq!([is_called(&client(5, other), &one), is_called(&client(6, one.clone()), &one)], [true, false]);
+}
+
+/// The card of a client that asks for these rights in a new cluster.
+fn asking(rights: &Rights) -> Card {
+    let card = Card { rights: Some(rights.into()), signatures: Vec::new(), ..client_card("shop", SHOP) };
+    card.signed(&[seed(SHOP, 3), seed(SHOP, 4)])
+}
+
+#[test]
+fn the_signatures_of_a_card_cover_its_rights_its_admin_address_and_the_key_that_it_retires() {
+    assert_ne!(asking(&writer("shop/")).digest(), asking(&writer("")).digest());
+    let replica = Replica { admin: "0.0.0.0:7601".to_owned(), ..card(0).replica.unwrap() };
+    assert_ne!(Card { replica: Some(replica), ..card(0) }.digest(), card(0).digest());
+    let retiring = |key| Card { replaces: Some(Retired([key; 32])), ..card(0) };
+    assert_ne!(retiring(1).digest(), retiring(2).digest());
+}
+
+#[test]
+fn a_first_client_has_signed_only_for_the_rights_that_it_has_asked_for() {
+    let with_client = |client| (0..4).map(card).chain([client]).collect::<Vec<_>>();
+    let asked = asking(&writer("shop/"));
+    let descriptor = compose(with_client(asked.clone()), &joint(), None).unwrap().descriptor;
+    let warnings = |client| Unsigned::find(None, &descriptor, &with_client(client)).warnings().count();
+    let unsigned = Card { signatures: Vec::new(), ..asked.clone() };
+    assert_eq!([asked, asking(&writer("other/")), unsigned].map(warnings), [0, 1, 1]);
+}
+
+#[test]
+fn to_excuse_one_operator_excuses_no_other() {
+    let chain = chain_with(4, &joint());
+    let of_bob = Card { name: "bob".to_owned(), ..replica_card(6, None, &[]) };
+    let edits = Edits { add: vec![replica_card(5, None, &[]), of_bob], ..Edits::default() };
+    let successor = propose(&chain, &edits).unwrap().0;
+    let plan = Plan::new(&chain, &successor, &[]).unwrap();
+    let passes = |excused: &[&str]| plan.check_signatures(&names(excused)).is_ok();
+    assert_eq!([passes(&["alice"]), passes(&["bob"]), passes(&["alice", "bob"])], [false, false, true]);
 }
