@@ -337,3 +337,6 @@ async fn find(client: &Client, name: &str) -> Result<Registration, Failure> {
         )),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -13,6 +13,8 @@ mod restored;
 mod rotate;
 mod shares;
 mod show;
+#[cfg(test)]
+mod tests;
 mod trust;
 mod values;
 

@@ -58,3 +58,6 @@ pub(crate) fn refusal(path: &Path) -> impl Fn(SnapshotError) -> Failure {
         error => unverified(path, error),
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -22,7 +22,7 @@ pub(super) async fn run(arguments: &Add) -> Result<(), Failure> {
     let prefixes = prefixes(arguments, adopted.as_ref(), &owner)?;
     let readers = owner.admissible(&arguments.readers).await?;
     let rights = owner.replicas.rights().await;
-    check_inherited(&owner, &prefixes, adopted.as_ref())?;
+    check_inherited(&owner.known.memory, &prefixes, adopted.as_ref())?;
     for prefix in &prefixes {
         check(&owner, prefix, &rights, adopted.as_ref()).await?;
     }
@@ -76,8 +76,7 @@ fn prefixes(arguments: &Add, adopted: Option<&Inherited>, owner: &Owner) -> Resu
 }
 
 /// Refuses keys of a keyring of release 1.1.0 without its secrets, because no shares would open their values.
-fn check_inherited(owner: &Owner, prefixes: &BTreeSet<Bytes>, adopted: Option<&Inherited>) -> Result<(), Failure> {
-    let memory = &owner.known.memory;
+fn check_inherited(memory: &Memory, prefixes: &BTreeSet<Bytes>, adopted: Option<&Inherited>) -> Result<(), Failure> {
     for (inherited, _) in adopted.unwrap_or(&memory.inherited).by_prefix() {
         let inherited = inherited.as_bytes();
         let is_adopted = memory.declaration(inherited).is_some() || adopted.is_some() && prefixes.contains(inherited);
@@ -203,3 +202,6 @@ fn advise(owner: &Owner, has_adopted: bool) -> Result<(), Failure> {
     next("That client names its owner:", format_args!("keyring trust {} --dir FOLDER", owner.keys().fingerprint()))?;
     next("To encrypt the values that are there already, run:", format_args!("keyring rewrite --dir {dir}"))
 }
+
+#[cfg(test)]
+mod tests;

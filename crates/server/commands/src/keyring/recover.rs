@@ -17,7 +17,7 @@ use crate::snapshot::summary::counted;
 use std::collections::BTreeSet;
 use std::path::Path;
 use synod_etcd::encryption::{ClientKeys, Declaration, Rule, RuleState, Succession};
-use synod_keyring::{Draft, KeyringFile, Memory, RecoveryKey};
+use synod_keyring::{Draft, Identity, KeyringFile, Memory, RecoveryKey};
 
 pub(super) fn run(arguments: &Recover) -> Result<(), Failure> {
     let dir = arguments.asker.folder.path()?;
@@ -105,7 +105,7 @@ async fn take_over(arguments: &Recover, dir: &Path, key: &RecoveryKey) -> Result
     }
     if !arguments.accept_losses {
         for earlier in &wanted {
-            expect_all_secrets(&owner, earlier, key)?;
+            expect_all_secrets(&owner.identity, earlier, key)?;
         }
     }
     // The prefixes of one owner may belong to different tenants.
@@ -185,8 +185,8 @@ fn confirm_readers(
 }
 
 /// Refuses to drop secrets that a stolen owner has kept from the shares, because its readers may still have them.
-fn expect_all_secrets(owner: &Owner, earlier: &Declaration, key: &RecoveryKey) -> Result<(), Failure> {
-    let recovered = Draft::recovered(earlier, key, &owner.identity, earlier.terms.succession.clone()).secret_count();
+fn expect_all_secrets(heir: &Identity, earlier: &Declaration, key: &RecoveryKey) -> Result<(), Failure> {
+    let recovered = Draft::recovered(earlier, key, heir, earlier.terms.succession.clone()).secret_count();
     let spoilt = earlier.terms.generations.len().saturating_sub(recovered);
     if spoilt == 0 {
         return Ok(());
@@ -294,3 +294,6 @@ fn inherit(dir: &Path, Brought { recovered, copied, .. }: &Brought) -> Result<()
     let sentence = "They lack every prefix that was added after they were made. Look for such values with:";
     next(sentence, format_args!("keyring check --all-keys --dir {}", typed(dir)))
 }
+
+#[cfg(test)]
+mod tests;

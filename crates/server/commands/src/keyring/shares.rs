@@ -155,3 +155,6 @@ fn read_one(path: &Path) -> Result<Carried, Failure> {
     let text = durable::read_secret(&mut input::open(path)?, path, "the share", CARRIED_BYTES_MAX)?;
     Carried::parse(&text).map_err(|why| unusable(path, why))
 }
+
+#[cfg(test)]
+mod tests;

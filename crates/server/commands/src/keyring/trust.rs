@@ -175,3 +175,6 @@ async fn advise_admission(replicas: &Replicas, identity: &Identity, lacking: &BT
     let sentence = "It gets the secrets of a prefix once the owner has admitted it:";
     next(sentence, format_args!("keyring admit {} --prefix {prefixes} --dir OWNER", identity.keys().fingerprint()))
 }
+
+#[cfg(test)]
+mod tests;

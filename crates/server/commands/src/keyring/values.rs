@@ -231,7 +231,7 @@ async fn write_anew(
 ) -> Result<(), Failure> {
     let known = secrets.recent(replicas).await?;
     let mut writes = JoinSet::new();
-    for KeyValue { key, value, mod_revision, .. } in outdated {
+    for entry @ KeyValue { key, value, .. } in outdated {
         let refused = |why| Failure::new(Cause::Configuration, format_args!("key {}: {why}", quoted(key)));
         // A keyring of release 1.1.0 may have a prefix that was never activated.
         if known.keyring.writer_of(key).map_err(refused)?.is_none() {
@@ -240,13 +240,10 @@ async fn write_anew(
             continue;
         }
         let value = known.keyring.encrypt(key, value.clone()).map_err(refused)?;
-        let put = PutRequest { key: key.clone(), value, ignore_lease: true, ..PutRequest::default() };
-        let target = CompareTarget::Mod(*mod_revision);
-        let unchanged = Compare { range: KeyRange::one(key.clone()), result: CompareResult::Equal, target };
-        let txn = TxnRequest { compare: vec![unchanged], success: vec![RequestOp::Put(put)], failure: vec![] };
+        let write = rewriting(entry, value);
         let replicas = replicas.clone();
         let key = key.clone();
-        writes.spawn(async move { (key, replicas.call(Operation::Txn(txn)).await) });
+        writes.spawn(async move { (key, replicas.call(write).await) });
     }
     for (key, answer) in writes.join_all().await {
         match answer? {
@@ -261,6 +258,14 @@ async fn write_anew(
         }
     }
     Ok(())
+}
+
+/// Gives a key this value and leaves it its lease, unless the key has changed since it was read.
+fn rewriting(KeyValue { key, mod_revision, .. }: &KeyValue, value: Bytes) -> Operation {
+    let put = PutRequest { key: key.clone(), value, ignore_lease: true, ..PutRequest::default() };
+    let target = CompareTarget::Mod(*mod_revision);
+    let unchanged = Compare { range: KeyRange::one(key.clone()), result: CompareResult::Equal, target };
+    Operation::Txn(TxnRequest { compare: vec![unchanged], success: vec![RequestOp::Put(put)], failure: vec![] })
 }
 
 impl Findings {
@@ -423,3 +428,6 @@ impl Findings {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -106,3 +106,6 @@ fn only_entry(mut read: RangeResponse) -> Option<Option<KeyValue>> {
     let found = read.kvs.pop().map(entry);
     (found.is_some() || read.next.is_none()).then_some(found)
 }
+
+#[cfg(test)]
+mod tests;

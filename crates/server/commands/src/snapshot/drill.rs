@@ -177,3 +177,6 @@ impl Drop for Replica {
         let _ = self.0.wait();
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -390,3 +390,6 @@ impl First {
         source.rewind().and_then(|()| durable::replace(path, 0o600, source)).map_err(|error| refused(path, &error))
     }
 }
+
+#[cfg(test)]
+mod tests;

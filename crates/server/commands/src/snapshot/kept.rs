@@ -82,3 +82,6 @@ fn is_state(path: &Path) -> bool {
     let finished = path.with_file_name(format!("{PREFIX}{digits}{SUFFIX}"));
     synod_folders::parse_hex::<4>(digits).is_some() && (path == finished || path == Partial::path_for(&finished))
 }
+
+#[cfg(test)]
+mod tests;

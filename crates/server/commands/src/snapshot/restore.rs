@@ -348,3 +348,6 @@ fn is_trusted(cluster: &Cluster, state: &Snapshot, client: &Registration) -> boo
 fn is_suspended(state: &Snapshot, client: &Registration) -> bool {
     SystemTables::of(state.map()).suspension(client.client).is_active()
 }
+
+#[cfg(test)]
+mod tests;

@@ -213,3 +213,6 @@ impl Serialize for Preview {
         lists.collect::<BTreeMap<_, _>>().serialize(serializer)
     }
 }
+
+#[cfg(test)]
+mod tests;

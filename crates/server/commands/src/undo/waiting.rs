@@ -99,3 +99,6 @@ fn arguments_for(undo: &Undo, by: &Voter) -> String {
     }
     arguments
 }
+
+#[cfg(test)]
+mod tests;

@@ -233,3 +233,17 @@ fn a_liar_uses_up_a_fault_besides_a_replica_that_is_down() {
     assert_eq!(with_liar(2, 6, 1).tolerates(), 0);
     assert_eq!(with_liar(1, 3, 1).writes(), Writes::Ordered, "the liar still votes");
 }
+
+#[test]
+fn nobody_is_blamed_for_a_state_if_more_replicas_contradict_it_or_are_faulty_than_may_be() {
+    let with_states = |states: [&[u8]; 4]| {
+        let status = |state| Status { digest: Digest::of("test", state), ..word(0, 5, &[]).unwrap() };
+        assess(1, states.map(|state| Ok(status(state))))
+    };
+    assert_eq!(with_states([b"a", b"a", b"b", b"c"]).outvoted(Seq::new(0)), None);
+
+    let mut assessment = with_states([b"a", b"a", b"a", b"b"]);
+    assert_eq!(assessment.outvoted(Seq::new(0)), Some(vec![ReplicaId::new(3)]));
+    assessment.proved_faulty = vec![ReplicaId::new(0), ReplicaId::new(1)];
+    assert_eq!(assessment.outvoted(Seq::new(0)), None);
+}

@@ -23,3 +23,26 @@ fn nothing_hides_behind_the_first_value_of_an_erasure() {
         assert_eq!(Erasure::of(&hiding), None);
     }
 }
+
+fn erasure(key: &'static str, revisions: &[i64]) -> Erasure {
+    Erasure { key: key.into(), revisions: revisions.iter().copied().map(Revision::new).collect() }
+}
+
+#[test]
+fn a_waiting_proposal_stands_for_an_erasure_only_if_it_has_the_same_key_and_all_its_values() {
+    let own = erasure("a", &[9, 4]);
+    assert!(erasure("a", &[9, 4, 2]).covers(&own));
+    assert!(!erasure("b", &[9, 4]).covers(&own));
+    assert!(!erasure("a", &[9, 2]).covers(&own));
+}
+
+#[test]
+fn an_erasure_fails_if_the_store_has_refused_all_its_values() {
+    let expired = Bytes::from(HistoryAnswer::Refused(HistoryError::NoSuchValue).to_bytes());
+    let done = Bytes::from(HistoryAnswer::Erased { compacted: Revision::new(10) }.to_bytes());
+    let both = erasure("a", &[9, 4]);
+    let mut erased = Erased::default();
+    assert!(erased.add(&both, &[expired.clone(), expired.clone()]).is_err());
+    assert_eq!(erased.add(&both, &[done, expired]), Ok(()));
+    assert_eq!(erased.revisions, [Revision::new(9)]);
+}

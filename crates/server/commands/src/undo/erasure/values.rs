@@ -135,3 +135,6 @@ fn is_at(place: &Place, wanted: &Bytes) -> bool {
         Place::Settings { .. } | Place::Leases { .. } => false,
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,16 @@
+//! Which clients a restore keeps.
+#![allow(clippy::unwrap_used)]
+
+use super::*;
+use crate::snapshot::tests::cluster;
+
+#[test]
+fn a_file_that_lists_the_client_of_an_old_operator_does_not_keep_it() {
+    let cluster = cluster();
+    let state = MerkleMap::new().seal();
+    let all = governance::clients(&cluster, state.map());
+    let wanted = all.iter().map(|client| (ClientKeys::from(&client.entry()).fingerprint(), Rights::full())).collect();
+    let clients = Clients::choose(&[&cluster], &state, &Choices::of_file(wanted, None)).unwrap();
+    let kept: Vec<&str> = clients.kept.iter().map(|client| client.name.as_str()).collect();
+    assert_eq!(kept, ["client"]);
+}
