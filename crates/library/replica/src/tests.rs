@@ -1,8 +1,15 @@
-//! The worst case of a replica's memory, and what an operator is told of it.
+//! The worst case of a replica's memory, what an operator is told of it, and whose requests a replica restricts.
 #![allow(clippy::unwrap_used)]
 
+#[path = "../../state/tests/decoders/notary.rs"]
+mod notary;
+
 use super::*;
-use synod_kernel::Faults;
+use notary::{CLIENT, Notary, secret, with_retention};
+use synod_kernel::ed25519::Ed25519Signer;
+use synod_kernel::{
+    Address, Digest, Effect, Faults, Input, Outbox, Process, ReplicaId, Request, RequestId, Seq, SessionId,
+};
 
 const MIB: u64 = 1 << 20;
 
@@ -48,4 +55,28 @@ fn a_limit_that_honest_loads_may_exceed_has_its_own_warning() {
         edition(1).shortage(&plan).unwrap().contains("even honest loads")
     };
     assert_eq!([(256, None), (128, None), (1024, Some(4096))].map(is_hopeless), [false, true, true]);
+}
+
+/// Whether the first primary proposes a request of 100 kB from the client whose key has this seed.
+fn proposes_large_request_of(seed: u8) -> bool {
+    let chain = Notary::new(with_retention).chain;
+    let cluster = chain.current();
+    let signer = Arc::new(Ed25519Signer::replica(ReplicaId::new(0), secret(10)));
+    let mut primary = pbft(cluster, &MemoryPlan::UNLIMITED, signer);
+    let mut out = Outbox::default();
+    primary.step(Input::Start { records: Vec::new(), executed: Seq::default(), state: Digest::ZERO }, &mut out);
+
+    let client = Ed25519Signer::client(secret(seed));
+    let operations = vec![vec![0; 100_000].into()];
+    let request =
+        Request::sign(SessionId::new(1), RequestId::new(1), operations, &cluster.scope().domain, &client).unwrap();
+    primary.step(Input::Request { from: Address::Client(request.key().client), request }, &mut out);
+    out.effects().contains(&Effect::Applied(pbft::Rule::Propose))
+}
+
+#[test]
+fn the_protocol_knows_from_the_descriptor_which_clients_belong_to_replicas() {
+    let client_of_last_replica = 47;
+    assert!(proposes_large_request_of(CLIENT));
+    assert!(!proposes_large_request_of(client_of_last_replica));
 }

@@ -3,7 +3,7 @@
 use crate::support::{CLIENT, Cluster, vow};
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::{Address, Batch, Effect, Input, Message, Record, Seq, View};
-use synod_protocols::pbft::{Commit, Fact, Hint, Prepare, Replica, Rule, ViewChange, Vow};
+use synod_protocols::pbft::{Commit, Fact, Hint, Prepare, Replica, Rule, Timer, ViewChange, Vow};
 
 const LARGE: &[u8] = &[7; 3000];
 
@@ -147,5 +147,14 @@ fn a_correct_primary_fills_each_full_interval_with_null_requests_and_keeps_its_v
             (status.view, status.checkpoint.get(), cluster.applied(3, Rule::ExecuteNull)),
             (View::new(0), 48, 18)
         );
+    }
+}
+
+#[test]
+fn a_batch_beyond_the_reach_is_not_asked_for_while_there_is_no_room_for_it() {
+    for mut cluster in with_lying_primary() {
+        propose(&mut cluster, 4);
+        let effects = cluster.effects_of(1, Input::Timeout(Timer::Status));
+        assert!(!effects.iter().any(|it| matches!(it, Effect::Send { message: Message::Hint(Hint::Fetch(_)), .. })));
     }
 }

@@ -1,14 +1,15 @@
 //! Decisions, votes and batches that are shown to replicas that lag, and what one peer can make a replica send.
 //! [PBFT-TOCS02]
 
-use crate::support::{Cluster, hint, id, vow};
+use crate::support::{CLIENT, Cluster, hint, id, vow};
 use bytes::Bytes;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
+use synod_kernel::allowance::{Rationed, UsedUp};
 use synod_kernel::descriptor::Parameters;
 use synod_kernel::process::{Completion, KeyRange};
-use synod_kernel::{Batch, Effect, Encode, Input, Message, Seq, Task, View};
+use synod_kernel::{Address, Batch, Effect, Encode, Input, Message, Process, Seq, Task, View};
 use synod_protocols::pbft::{Commit, Hint, Prepare, Progress, Replica, Rule, Timer, Vow};
 
 /// A checkpoint every 4 batches and a window of 8, with a history.
@@ -148,12 +149,8 @@ fn sent(effects: &[Effect<Replica>]) -> usize {
 fn heavy() -> Cluster {
     let parameters = Parameters { checkpoint_interval: 100, window: 200, pipeline: 4, ..Parameters::default() };
     let mut cluster = Cluster::with(4, 1, parameters);
-    let operation: &'static [u8] = Vec::leak(vec![7; 200_000]);
     for number in 1..=20 {
-        let request = cluster.request_with(number, operation);
-        let from = synod_kernel::Address::Client(crate::support::CLIENT);
-        cluster.step(0, Input::Request { from, request });
-        cluster.deliver_all();
+        order_large_request(&mut cluster, number);
     }
     assert_eq!(cluster.status(0).executed, Seq::new(20));
     cluster
@@ -345,4 +342,74 @@ fn such_a_peer_keeps_a_replica_neither_from_the_decisions_of_others_nor_from_the
         cluster.assert_executed([3], &(1..=96).collect::<Vec<_>>());
         assert_eq!(cluster.applied(3, Rule::FinishTransfer), transfers);
     }
+}
+
+/// Replica 0 has the request with this number and 200,000 bytes ordered.
+fn order_large_request(cluster: &mut Cluster, number: u64) {
+    static OPERATION: [u8; 200_000] = [7; 200_000];
+    let request = cluster.request_with(number, &OPERATION);
+    cluster.step(0, Input::Request { from: Address::Client(CLIENT), request });
+    cluster.deliver_all();
+}
+
+#[test]
+fn a_peer_in_debt_gets_a_further_copy_of_a_batch_when_as_many_bytes_were_ordered() {
+    let mut cluster = Cluster::new(4, 1);
+    order_large_request(&mut cluster, 1);
+    let fetch = Message::Hint(Hint::Fetch(cluster.nodes[1].service.batches[0].1.digest()));
+    sent_until_silence(&mut cluster, 3, &fetch);
+    order_large_request(&mut cluster, 2);
+    assert_eq!(sent_until_silence(&mut cluster, 3, &fetch) / 200_000, 1);
+}
+
+#[test]
+fn a_peer_in_debt_for_pieces_of_state_waits_less_when_batches_were_ordered() {
+    let mut cluster = Cluster::new(4, 1);
+    let chunk = Some(Bytes::from(vec![0; (8 << 20) + 300_000]));
+    let read = Completion::ChunkRead {
+        to: id(3),
+        seq: Seq::new(4),
+        range: KeyRange::all(),
+        chunk,
+        state_bytes: 0,
+        full_bytes: 0,
+    };
+    cluster.effects_of(0, Input::Done(read));
+    assert_eq!(cluster.node(0).core.used_up(), [UsedUp { peer: id(3), what: Rationed::State, wait_seconds: 2 }]);
+    order_large_request(&mut cluster, 1);
+    order_large_request(&mut cluster, 2);
+    assert_eq!(cluster.node(0).core.used_up(), []);
+}
+
+/// Replica 3 repeats this report until replica 0 no longer answers, which has to be before it has sent 8 MiB.
+fn assert_proofs_end(cluster: &mut Cluster, progress: Progress) {
+    let input = Input::Deliver { from: id(3), message: Message::Hint(Hint::Progress(progress)) };
+    let mut total = 0;
+    loop {
+        let bytes = sent(&cluster.effects_of(0, input.clone()));
+        if bytes == 0 {
+            break;
+        }
+        total += bytes;
+        assert!(total <= 8 << 20, "there is no end to it");
+    }
+    assert!(total > 1 << 20, "{total} bytes");
+}
+
+#[test]
+fn a_peer_that_claims_an_earlier_view_without_end_is_shown_the_view_only_within_its_allowance() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.run(1..=3);
+    cluster.hand_over(0);
+    cluster.deliver_all();
+    assert_eq!(cluster.applied(0, Rule::EnterView), 1);
+    assert_proofs_end(&mut cluster, Progress { active: true, ..Progress::default() });
+}
+
+#[test]
+fn a_peer_that_claims_an_earlier_checkpoint_without_end_is_shown_proofs_only_within_its_allowance() {
+    let mut cluster = remembering();
+    cluster.run(1..=16);
+    let progress = Progress { active: true, ordered: Seq::new(16), stuck: true, ..Progress::default() };
+    assert_proofs_end(&mut cluster, progress);
 }

@@ -100,3 +100,13 @@ fn the_client_of_a_replica_waits_when_its_bytes_are_used_up_and_is_served_again_
     cluster.tick(4);
     assert!(is_executed(&mut cluster, 141));
 }
+
+#[test]
+fn reports_log_each_decision_only_once() {
+    let mut cluster = remembering();
+    cluster.run(1..=3);
+    cluster.tick(1);
+    let records = cluster.nodes[3].records.len();
+    cluster.tick(3);
+    assert_eq!(cluster.nodes[3].records.len(), records);
+}

@@ -3,7 +3,7 @@
 use super::view_change::{asks_for, is_commit};
 use crate::support::{Cluster, hint, id, vow};
 use synod_kernel::descriptor::Parameters;
-use synod_kernel::{Batch, Encode, Message, Record, Scope, Seq, Unverified, View};
+use synod_kernel::{Batch, Effect, Encode, Message, Record, Scope, Seq, Unverified, View};
 use synod_protocols::pbft::{Commit, Fact, Hint, NewView, Prepare, Replica, Rule, Timer, ViewChange, Vow};
 
 #[test]
@@ -352,4 +352,22 @@ fn pbft_4_4_a_new_primary_fetches_a_whole_window_of_batches_without_waiting_for_
     cluster.submit_all(91);
     cluster.time_out(1..4);
     assert_eq!(cluster.applied(1, Rule::SendNewView), 1);
+}
+
+#[test]
+fn pbft_4_4_a_batch_that_arrives_does_not_make_a_new_primary_ask_for_the_others_again() {
+    let mut cluster = Cluster::new(4, 1);
+    cluster.isolate(1);
+    cluster.run(1..=3);
+    cluster.heal();
+    cluster.crash(0);
+    cluster.lose(|_, _, message| matches!(hint(message), Some(Hint::Body(_))));
+    cluster.submit_all(4);
+    cluster.time_out(1..4);
+    assert_eq!(cluster.applied(1, Rule::SendNewView), 0, "the batches are not here yet");
+    let first = cluster.batch(&[1]);
+    cluster.deliver_now(2, 1, &Message::Hint(Hint::Body(first.clone())));
+    let effects = &cluster.nodes[1].last;
+    assert!(effects.contains(&Effect::Persist(Record::Fact(Fact::Body(first)))));
+    assert!(!effects.iter().any(|it| matches!(it, Effect::Send { message: Message::Hint(Hint::Fetch(_)), .. })));
 }

@@ -21,7 +21,10 @@ struct Load {
 
 impl Load {
     fn new(round_trip: u64) -> Self {
-        let mut cluster = Cluster::new(4, 1);
+        Self::on(Cluster::new(4, 1), round_trip)
+    }
+
+    fn on(mut cluster: Cluster, round_trip: u64) -> Self {
         cluster.lose_forwards(true);
         cluster.elapse(1);
         Self { cluster, request: 0, round_trip, passed: 0 }
@@ -196,4 +199,18 @@ fn a_replica_tells_how_long_the_next_view_on_request_has_to_wait() {
     assert_eq!(waits, [140; 3], "two views were granted, the first of them ten seconds ago");
     load.wait(140_000);
     assert_eq!(load.cluster.node(2).core.used_up(), []);
+}
+
+/// A faulty replica can use up the allowance of its client at the primary, and must not get the primary blamed for it.
+#[test]
+fn a_primary_is_not_called_slow_for_the_requests_of_a_replica() {
+    assert_eq!(Load::on(Cluster::with_replica_client(), 10).tenure(20, &[400]), None);
+}
+
+#[test]
+fn a_stop_counts_even_if_it_is_the_first_wait_that_the_backups_see() {
+    let mut load = Load::new(10);
+    load.serve(2000);
+    load.wait(10_000);
+    assert_eq!(load.view(), 1);
 }

@@ -184,3 +184,13 @@ fn only_a_leader_that_is_idle_fills_the_interval_with_no_ops() {
     cluster.run(0, [2]);
     cluster.assert_executed(0..3, &[1, 2]);
 }
+
+#[test]
+fn an_inquiry_is_answered_by_the_leader_without_a_slot() {
+    let mut cluster = Cluster::new(3);
+    let leader = cluster.leader().unwrap();
+    let executed = cluster.status(leader).executed;
+    cluster.run(leader, [0]);
+    assert_eq!(cluster.node(leader).replies.len(), 1);
+    assert_eq!(cluster.status(leader).executed, executed);
+}

@@ -233,3 +233,32 @@ fn a_gap_is_our_own_mistake() {
     let (mut executor, _, _) = open(&MemoryDisk::new());
     run(&mut executor, 2, b"x");
 }
+
+/// The allowance of the peer goes by these sizes.
+#[test]
+fn a_chunk_comes_with_the_size_of_its_own_checkpoint_and_that_of_a_full_chunk() {
+    let (mut executor, ..) = open(&MemoryDisk::new());
+    run(&mut executor, 1, b"a small value");
+    checkpoint(&mut executor, 1);
+    let first_bytes = executor.service().seal().map().bytes();
+    run(&mut executor, 2, b"the state grows");
+    checkpoint(&mut executor, 2);
+    for (seq, expected_bytes) in [(1, first_bytes), (3, 0)] {
+        let task = Task::ReadChunk { to: ReplicaId::new(1), seq: Seq::new(seq), range: KeyRange::all() };
+        let read = executor.carry_out(task).unwrap();
+        let Some(Completion::ChunkRead { state_bytes, full_bytes, .. }) = read else { panic!("{read:?}") };
+        assert_eq!((state_bytes, full_bytes), (expected_bytes, CHUNK_BYTES));
+    }
+}
+
+#[test]
+fn a_folder_counts_as_having_a_checkpoint_only_once_one_was_saved() {
+    let disk = MemoryDisk::new();
+    let (mut executor, ..) = open(&disk);
+    disk.create(crate::checkpoint::TEMPORARY).unwrap();
+    assert!(!crate::checkpoint::any_on(&disk).unwrap());
+    disk.remove(crate::checkpoint::TEMPORARY).unwrap();
+    run(&mut executor, 1, b"value");
+    checkpoint(&mut executor, 1);
+    assert!(crate::checkpoint::any_on(&disk).unwrap());
+}

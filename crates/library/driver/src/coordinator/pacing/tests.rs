@@ -4,10 +4,12 @@
 mod notary;
 
 use super::*;
-use crate::Policy;
+use crate::{Policy, Role};
 use notary::{CLIENT, Notary, public, secret, with_retention};
 use synod_handover::evidence::EvidenceId;
-use synod_kernel::Epoch;
+use synod_kernel::process::KeyRange;
+use synod_kernel::{Epoch, Seq};
+use synod_state::map::MerkleMap;
 
 const CHUNK: Work = Work::Chunk { bytes: 512 << 10, state_bytes: 100 << 20 };
 const SURVEY: Work = Work::Other { bytes: QUESTION_BYTES };
@@ -85,4 +87,37 @@ fn a_long_answer_to_a_short_question_costs_its_bytes() {
         answers += 1;
     }
     assert_eq!(answers, (8 << 20) / answer.to_bytes().len() + 1);
+}
+
+#[test]
+fn questions_are_paid_back_as_time_passes() {
+    let mut used = Used::default();
+    at_once(&mut used, SURVEY, Duration::ZERO);
+    assert_eq!(at_once(&mut used, SURVEY, Duration::from_secs(1)), 256);
+}
+
+#[test]
+fn a_chunk_of_an_empty_state_costs_as_much_as_a_question() {
+    let mut used = Used::default();
+    let work = Work::Chunk { bytes: 512 << 10, state_bytes: 0 };
+    assert_eq!((0..ENDLESS).take_while(|_| used.charge(work, Duration::ZERO).is_zero()).count(), 8193);
+}
+
+#[test]
+fn chunks_and_values_of_a_state_that_is_kept_for_the_asker_cost_a_full_chunk() {
+    let seq = Seq::new(128);
+    let mut map = MerkleMap::new();
+    for key in 0..16 {
+        map.insert(&[key], &vec![0; 64 << 10]).expect("it is small");
+    }
+    let chain = Notary::new(with_retention).chain;
+    for question in [Question::Chunk { seq, range: KeyRange::all() }, Question::Values { seq, keys: Vec::new() }] {
+        let mut coordinator = coordinator();
+        coordinator.rest(&chain, public(110), BTreeMap::from([(seq, map.seal())])).expect("it reads no record");
+        let mut asker = Asker::new(public(PEER));
+        coordinator.admit(&mut asker, Role::Replica).expect("it reads no record");
+        coordinator.survey(&mut asker, Epoch::new(0), true);
+        let is_at_once = |_: &usize| coordinator.pace(&asker, &question, 512 << 10, Duration::ZERO).is_zero();
+        assert_eq!((0..ENDLESS).take_while(is_at_once).count(), 23, "8 MiB, three states of 1 MiB, and one more");
+    }
 }

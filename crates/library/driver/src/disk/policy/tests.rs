@@ -222,3 +222,15 @@ fn endless_panics_hold_no_erasure_up() {
         requests.next(site.now, &site.policy, Some(Erasing::Sessions(erasure))).expect("a request is due");
     assert_eq!(operation, SystemOperation::Scrub { erasure }.encoded());
 }
+
+#[test]
+fn a_defect_has_checkpoints_asked_for_although_the_disk_needs_none() {
+    let mut site = Site::new();
+    let mut fills = FillRequests::new(site.now, &site.policy);
+    let mut requests = EmptyRequests::new(128, site.now, &site.policy);
+    for (executed, has_defect) in [(1, false), (2, true), (3, false)] {
+        site.step(DiskInput::DefectInReplay(has_defect));
+        assert_eq!(fills.step(site.now, Seq::new(executed), &site.policy), has_defect);
+        assert_eq!(requests.renew(site.now, &site.policy), has_defect);
+    }
+}

@@ -174,3 +174,22 @@ fn the_client_of_a_replica_gets_its_burst_and_then_its_rate_and_twice_that_throu
         }
     }
 }
+
+#[test]
+fn inquiries_cost_the_client_of_a_replica_nothing_and_are_taken_when_its_allowance_is_used_up() {
+    let mut loads = with_replica_client();
+    let inquiry = request(client(1), 0);
+    let bytes = 64 << 10;
+    assert_eq!(loads.admit(inquiry, Path::Sent, bytes), Some(Path::Sent));
+    loads.release(client(1), Path::Sent, bytes);
+    assert_eq!(one_by_one(&mut loads, client(1), Path::Sent, bytes), 128);
+    assert_eq!(loads.admit(inquiry, Path::Sent, bytes), Some(Path::Sent));
+    assert_eq!(loads.admit(inquiry, Path::Sent, bytes), None, "its room is bounded all the same");
+}
+
+#[test]
+fn the_client_of_one_replica_cannot_use_up_the_allowance_of_another() {
+    let mut loads = Loads::within(Load::BOUNDED).with_replica_clients(&[client(1), client(2)]);
+    let taken = [1, 2].map(|number| one_by_one(&mut loads, client(number), Path::Sent, 64 << 10));
+    assert_eq!(taken, [128, 128]);
+}

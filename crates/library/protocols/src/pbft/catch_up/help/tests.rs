@@ -116,3 +116,58 @@ fn a_first_copy_that_could_overflow_the_queue_stays_free_until_the_next_interval
     replica.renew_allowances(&mut Out::default());
     assert!(answer(&mut replica, &Hint::Fetch(digest)) > OPERATION_BYTES);
 }
+
+#[test]
+fn a_second_copy_of_an_old_decision_does_not_make_the_later_ones_new_again() {
+    let mut help = Help::default();
+    help.note_decision(PEER, Seq::new(9), 0);
+    help.note_decision(PEER, Seq::new(1), 8 << 20);
+    let is_allowed = |seq| help.allows_decision(PEER, Seq::new(seq));
+    assert_eq!([2, 9, 10].map(is_allowed), [false, false, true]);
+}
+
+#[test]
+fn one_peer_cannot_take_the_first_copy_of_a_decision_from_another() {
+    let other = ReplicaId::new(2);
+    let mut help = Help::default();
+    help.charge(PEER, Rationed::Decisions, 8 << 20);
+    help.note_decision(other, Seq::new(9), 0);
+    assert!(help.allows_decision(PEER, Seq::new(9)));
+}
+
+#[test]
+fn one_peer_cannot_take_the_first_copy_of_a_batch_from_another() {
+    let (mut replica, digest) = proposing();
+    replica.help.charge(PEER, Rationed::Batches, 8 << 20);
+    replica.on_fetch(ReplicaId::new(2), digest, &mut Out::default());
+    assert!(answer(&mut replica, &Hint::Fetch(digest)) > OPERATION_BYTES);
+}
+
+#[test]
+fn first_copies_and_further_ones_count_towards_the_bytes_of_an_interval() {
+    let (mut replica, digest) = proposing();
+    replica.help.fetched_bytes.insert(PEER, FETCHED_BYTES_MAX - 2 * OPERATION_BYTES);
+    let is_answered = [(); 3].map(|()| answer(&mut replica, &Hint::Fetch(digest)) > 0);
+    assert_eq!(is_answered, [true, true, false]);
+}
+
+#[test]
+fn a_question_for_an_unknown_batch_is_charged_and_not_remembered() {
+    let (mut replica, _) = proposing();
+    replica.help.charge(PEER, Rationed::Batches, (8 << 20) - 2 * MESSAGE_BYTES);
+    assert!(replica.help.allows(PEER, Rationed::Batches));
+    answer(&mut replica, &Hint::Fetch(Digest::of("test", b"unknown")));
+    assert!(!replica.help.allows(PEER, Rationed::Batches));
+    assert!(replica.help.fetched.is_empty());
+}
+
+#[test]
+fn a_fetch_is_remembered_only_as_long_as_its_batch_is_stored() {
+    let (mut replica, digest) = proposing();
+    answer(&mut replica, &Hint::Fetch(digest));
+    replica.renew_allowances(&mut Out::default());
+    assert_eq!(replica.help.fetched.len(), 1);
+    replica.batches = Default::default();
+    replica.renew_allowances(&mut Out::default());
+    assert!(replica.help.fetched.is_empty());
+}

@@ -135,3 +135,29 @@ fn a_peer_in_debt_gets_as_much_as_is_ordered() {
     }
     assert_eq!(pieces(&mut replica, &later(), &mebibyte(), 0), 3);
 }
+
+/// How often the peer is told that there is no such checkpoint until it has to wait.
+fn refusals(replica: &mut Replica, range: &KeyRange) -> usize {
+    let mut refusals = 0;
+    while replica.pieces.allows(PEER) && refusals < 10_000 {
+        replica.on_fetch_chunk(PEER, SEQ.next(), range.clone(), &mut Out::default());
+        refusals += 1;
+    }
+    refusals
+}
+
+#[test]
+fn a_question_for_a_checkpoint_that_is_not_here_costs_a_small_piece() {
+    let (mut replica, ..) = replica(4);
+    assert_eq!(refusals(&mut replica, &later()), (8 << 20) / PIECE_BYTES_MIN);
+    assert!(replica.pieces.allows(ReplicaId::new(2)), "another peer has its own allowance");
+}
+
+#[test]
+fn the_ends_of_a_range_are_charged_because_the_answer_repeats_them() {
+    let (mut replica, ..) = replica(4);
+    let end = |byte| Bytes::from(vec![byte; 2048]);
+    let range = KeyRange::new(end(1), Some(end(2))).unwrap();
+    let chunk = Bytes::from(vec![0; 4096]);
+    assert_eq!(pieces(&mut replica, &range, &chunk, 0), (8 << 20) / 8192);
+}
