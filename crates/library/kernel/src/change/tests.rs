@@ -209,3 +209,11 @@ fn damaged_bytes_never_make_another_valid_link() {
 fn is_garbage<T: Decode>(bytes: &[u8], cluster: &Cluster) -> bool {
     Unverified::<T>::decode(bytes.to_vec().into(), cluster.scope()).is_err()
 }
+
+#[test]
+fn no_name_makes_a_later_descriptor_the_first_one() {
+    let first = signed(descriptor());
+    let draft = successor(&first, |_| ()).draft;
+    assert!(draft.named(&first.digest()).is_none());
+    assert!(draft.named(&draft.digest()).is_none());
+}

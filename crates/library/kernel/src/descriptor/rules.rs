@@ -229,3 +229,6 @@ impl Descriptor {
             || before.administrators().iter().any(|old| !self.administrators().contains(old))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -301,3 +301,15 @@ fn a_service_has_a_short_plain_name() {
         assert_eq!(ServiceName::new(name), Err(BadServiceName), "{name:?}");
     }
 }
+
+#[test]
+fn a_name_stands_for_no_other_draft_than_its_own() {
+    let draft = Draft { descriptor: descriptor(), service: None };
+    let name = draft.digest();
+    assert_eq!(draft.named(&name).unwrap().contents(), &draft.descriptor);
+    for change in legal_changes() {
+        let mut other = draft.clone();
+        change(&mut other.descriptor);
+        assert!(other.named(&name).is_none());
+    }
+}
