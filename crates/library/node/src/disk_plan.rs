@@ -32,3 +32,6 @@ pub fn growth_left_bytes(usages: &[Usage], quota_bytes: Option<u64>) -> u64 {
     let store_bytes = quota_bytes.map_or(0, |quota| quota.saturating_sub(sum(|usage| usage.live.used_bytes)));
     growth_bytes(store_bytes, sum(|usage| usage.history.left_bytes()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -118,3 +118,6 @@ impl Connections {
         self.open.remove(&id).inspect(|(task, _)| task.abort()).is_some()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -190,3 +190,6 @@ impl From<TcpListener> for Listener {
         Self::Tcp(listener)
     }
 }
+
+#[cfg(test)]
+mod tests;

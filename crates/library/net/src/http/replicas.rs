@@ -56,3 +56,6 @@ pub fn register_refusals(registry: &mut Registry, causes: impl IntoIterator<Item
     }
     registry.register("synod_gateway_writes_refused", "Whether this cause has the gateway's writes refused", refused);
 }
+
+#[cfg(test)]
+mod tests;

@@ -41,3 +41,6 @@ pub fn host_of<B>(request: &Request<B>) -> Option<Authority> {
 pub fn ip_of(host: &str) -> Option<IpAddr> {
     if host == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { host.trim_matches(['[', ']']).parse().ok() }
 }
+
+#[cfg(test)]
+mod tests;

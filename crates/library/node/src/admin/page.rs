@@ -99,3 +99,6 @@ impl Admin {
         Page { code: if ready { 200 } else { 503 }, kind: JSON, body }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -36,3 +36,6 @@ impl FirstStateFile {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -62,3 +62,6 @@ impl Machine {
         Self(Arc::new(Idle))
     }
 }
+
+#[cfg(test)]
+mod tests;

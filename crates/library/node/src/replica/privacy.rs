@@ -59,3 +59,6 @@ impl Privacy {
             && matches!(SystemOperation::parse(operation), Some(SystemOperation::Audit(AuditQuestion::Records { .. })))
     }
 }
+
+#[cfg(test)]
+mod tests;

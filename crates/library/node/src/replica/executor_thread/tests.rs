@@ -8,6 +8,7 @@ use bytes::Bytes;
 use prometheus_client::metrics::counter::Counter as Counted;
 use std::sync::{Condvar, Mutex};
 use std::time::Duration;
+use synod_driver::disk::FillRequests;
 use synod_kernel::frame::Header;
 use synod_kernel::process::{KeyRange, Transfer};
 use synod_kernel::signature::Author;
@@ -97,9 +98,17 @@ fn started_with<M: StateMachine>(disk: &SlowDisk, machine: M) -> (ExecutorThread
 }
 
 fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread, Arc<Metrics>) {
+    let metrics = Arc::new(Metrics::default());
+    (started_on(opened, &metrics, DiskSpace::unknown(&metrics)), metrics)
+}
+
+fn started_on<M: StateMachine>(
+    opened: Opened<M, SlowDisk>,
+    metrics: &Arc<Metrics>,
+    space: Arc<DiskSpace>,
+) -> ExecutorThread {
     let inspection = InspectionOptions { interval: Duration::from_millis(10), bytes_per_second: u32::MAX };
     let Opened { executor, saver, .. } = opened;
-    let metrics = Arc::new(Metrics::default());
     let domain = Domain { cluster: Digest::ZERO, epoch: Epoch::new(0) };
     let notifier = Arc::new(Notifier::new(Header { domain, protocol: 1 }));
     let surroundings = Surroundings {
@@ -113,10 +122,10 @@ fn started_from<M: StateMachine>(opened: Opened<M, SlowDisk>) -> (ExecutorThread
         notifier,
         queries: Arc::new(Queries::new(domain, 1, ReplicaId::new(0))),
         privacy: Privacy::ByRights,
-        space: DiskSpace::unknown(&metrics),
+        space,
         observe: Box::new(|_| Ok(())),
     };
-    (ExecutorThread::start(executor, saver, surroundings).unwrap(), metrics)
+    ExecutorThread::start(executor, saver, surroundings).unwrap()
 }
 
 fn started(disk: &SlowDisk) -> ExecutorThread {
@@ -373,5 +382,20 @@ async fn a_batch_is_read_ahead_beside_the_executor_once_a_state_on_disk_misses_i
     thread.ask(execution_of(3, operations(b"wait", THRESHOLDS.operations_min)));
     executed(&mut thread, 3).await;
     assert!(*machine.is_read.lock().unwrap());
+    thread.end().unwrap();
+}
+
+#[tokio::test]
+async fn a_panic_of_the_service_has_the_next_checkpoint_asked_for() {
+    let metrics = Arc::new(Metrics::default());
+    let space = DiskSpace::unknown(&metrics);
+    let opened = Executor::open(SlowDisk::new(Renames::Pass), IDENTITY, Arc::new(Counter)).unwrap();
+    let mut thread = started_on(opened, &metrics, space.clone());
+    let mut fills = FillRequests::new(Duration::ZERO, &space.policy());
+    for (seq, operation, is_asked_for) in [(1, "count", false), (2, "panic", true), (3, "count", true)] {
+        thread.ask(execution_of(seq, vec![Bytes::from(operation)]));
+        executed(&mut thread, seq).await;
+        assert_eq!(fills.step(Duration::ZERO, Seq::new(seq), &space.policy()), is_asked_for, "after batch {seq}");
+    }
     thread.end().unwrap();
 }
