@@ -170,3 +170,6 @@ fn page_size(request: &RangeRequest) -> Option<usize> {
     let is_page = request.is_in_key_order() && !request.count_only && bounds == [Revision::default(); 4];
     is_page.then_some(size)
 }
+
+#[cfg(test)]
+mod tests;

@@ -118,3 +118,6 @@ fn is_about_login(refusal: &Status) -> bool {
     of_store.iter().any(|error| refusal.message() == error.text())
         || refusal.message() == closed_to_strangers().message()
 }
+
+#[cfg(test)]
+mod tests;

@@ -145,3 +145,6 @@ pub(crate) fn too_long() -> Status {
         "synod: the answer is too large: a message of gRPC has at most 2 GiB; ask for fewer keys",
     )
 }
+
+#[cfg(test)]
+mod tests;

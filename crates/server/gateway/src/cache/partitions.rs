@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 /// Partitions of all callers, at most. The reads of further callers go to the replicas.
-const PARTITIONS_MAX: usize = 256;
+pub(super) const PARTITIONS_MAX: usize = 256;
 /// Reads that wait for the next round of one partition, at most. Further ones go to the replicas.
 pub(super) const WAITING_MAX: usize = 1024;
 

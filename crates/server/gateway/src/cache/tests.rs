@@ -2,9 +2,11 @@
 //!
 //! * `store` keeps every state that the store has had, so that an answer can be judged exactly.
 //! * `world` has the callers and the writers.
+//! * `limits` has the reads that the cache must leave to the replicas.
 //! * `mutants` weakens each rule of the cache, to show that the judge notices.
 #![allow(clippy::unwrap_used)]
 
+mod limits;
 mod mutants;
 mod store;
 mod world;

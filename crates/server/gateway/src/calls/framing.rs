@@ -183,3 +183,6 @@ impl hyper::body::Body for Frames {
         self.answers.is_none()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -124,3 +124,6 @@ impl Drop for Room {
         self.unsent.has_shrunk.notify_one();
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -160,3 +160,6 @@ impl hyper::body::Body for ReadAhead {
         Poll::Pending
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -3,13 +3,15 @@
 use super::Served;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
-use crate::Options;
 use crate::api::{authpb, etcdserverpb as pb};
 use crate::gateway::Gateway;
+use crate::tokens::Tokens;
+use crate::{Backend, Options};
 use authpb::permission::Type;
 use prost::Message;
 use std::sync::Arc;
 use std::time::Duration;
+use synod_etcd::{AuthRevision, MAX_TXN_OPERATIONS};
 use tokio_stream::StreamExt;
 use tonic::{Code, Request, Status};
 
@@ -217,6 +219,24 @@ async fn a_watch_outlasts_a_new_password_but_not_its_user() {
 
     let delete = with_token(&root, pb::AuthUserDeleteRequest { name: "ann".to_owned() });
     gateway.request::<_, pb::AuthUserDeleteResponse>("Auth/UserDelete", delete).await.unwrap();
+    watching.ends_with_denial().await;
+}
+
+#[tokio::test]
+async fn the_last_of_more_watches_than_one_transaction_can_check_ends_with_its_permission() {
+    let gateway = Served::start().await;
+    gateway.store.enable_users(&["a", "c"]);
+    let tokens = Tokens::new(gateway.store.secret(), Duration::MAX);
+    let [ann, root] = ["ann", "root"].map(|name| tokens.issue(name, AuthRevision::new(i64::MAX)));
+    let mut watching = Watching::start_with(&gateway, |requests| with_token(&ann, requests)).await;
+    for _ in 0..MAX_TXN_OPERATIONS {
+        assert!(!watching.create(prefix("a", "b")).await.canceled);
+    }
+    assert!(!watching.create(prefix("c", "d")).await.canceled);
+
+    let revoke = pb::AuthRoleRevokePermissionRequest { role: "ann".to_owned(), key: "c".into(), range_end: "d".into() };
+    let revoke = with_token(&root, revoke);
+    gateway.request::<_, pb::AuthRoleRevokePermissionResponse>("Auth/RoleRevokePermission", revoke).await.unwrap();
     watching.ends_with_denial().await;
 }
 

@@ -1,5 +1,8 @@
 //! Clients of an encrypting gateway get the same results as without encryption, and the store sees no value.
 
+mod guards;
+mod reads;
+
 use super::store::{CLIENT, Memory};
 use super::watches::{Watching, prefix};
 use super::{Served, pb};
@@ -78,6 +81,21 @@ impl Owner {
         trusting(self.spied())
     }
 
+    /// A put as another gateway would send it.
+    async fn encrypted_put(&self, key: &'static str, value: &'static str) -> Operation {
+        let mut memory = synod_keyring::Memory::default();
+        memory.insist_on(self.declaration.clone().unwrap());
+        let follower = Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory);
+        let known = follower.newest(&Mailbox(&self.store)).await.unwrap();
+        Operation::Put(put(key, known.keyring.encrypt(key.as_bytes(), value.into()).unwrap()))
+    }
+
+    /// A value that the store accepts, and that nobody can decrypt.
+    fn forged_value(&self) -> Vec<u8> {
+        let generation = self.declaration.as_ref().unwrap().terms.accepted[0];
+        [&b"\0synod\x01"[..], &generation.0, &[0; 60]].concat()
+    }
+
     fn spied(&self) -> Spied {
         Spied { store: self.store.as_client(CLIENT), ..Spied::default() }
     }
@@ -112,20 +130,24 @@ fn if_value(key: &'static str, value: impl Into<Bytes>, then: PutRequest) -> Req
 struct Spied {
     store: Memory,
     seen: Mutex<Vec<u8>>,
-    interruptions: Mutex<Vec<Option<PutRequest>>>,
+    interruptions: Mutex<Vec<Option<Operation>>>,
 }
 
 impl Backend for Spied {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         self.seen.lock().unwrap().extend(request.to_bytes());
-        if let Some(Some(put)) = self.interruptions.lock().unwrap().pop() {
-            self.store.execute(&Operation::Put(put).into()).unwrap();
+        if let Some(Some(write)) = self.interruptions.lock().unwrap().pop() {
+            self.store.execute(&write.into()).unwrap();
         }
         let answer = self.store.execute(&request);
         Box::pin(async move {
             tokio::task::yield_now().await;
             answer
         })
+    }
+
+    fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
+        Box::pin(async move { self.call(request).await.ok() })
     }
 
     fn id(&self) -> u64 {
@@ -229,6 +251,18 @@ async fn a_gateway_without_the_secret_sends_no_value_and_returns_no_ciphertext()
     assert!(has_seen(&stranger, "early") && !has_seen(&stranger, "secret"));
 }
 
+#[tokio::test(start_paused = true)]
+async fn no_value_is_sent_while_the_rules_are_old_and_the_store_does_not_tell_newer_ones() {
+    let mut owner = Owner::of_new_store();
+    let gateway = owner.gateway();
+    gateway.call(Operation::Put(put("s/a", "early")).into()).await.unwrap();
+    owner.rotate();
+    tokio::time::advance(AGE_MAX).await;
+    gateway.store().store.stop();
+    assert_eq!(gateway.call(Operation::Put(put("s/a", "secret")).into()).await, Err(BackendError::NoQuorum));
+    assert!(!has_seen(&gateway, "secret"));
+}
+
 #[tokio::test]
 async fn a_comparison_starts_over_if_its_keys_change_between_the_read_and_the_write() {
     let of_range = || {
@@ -248,11 +282,7 @@ async fn a_comparison_starts_over_if_its_keys_change_between_the_read_and_the_wr
     for (request, key, value, succeeds) in cases {
         let owner = Owner::declared();
         let gateway = owner.gateway();
-        let mut memory = synod_keyring::Memory::default();
-        memory.insist_on(owner.declaration.clone().unwrap());
-        let follower = Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory);
-        let known = follower.newest(&Mailbox(&owner.store)).await.unwrap();
-        let between = put(key, known.keyring.encrypt(key.as_bytes(), value.into()).unwrap());
+        let between = owner.encrypted_put(key, value).await;
 
         gateway.call(Operation::Put(put("s/a", "mine")).into()).await.unwrap();
         *gateway.store().interruptions.lock().unwrap() = vec![Some(between), None];
@@ -267,7 +297,7 @@ async fn replicas_that_show_plain_values_can_try_only_one_against_an_operand() {
     let gateway = owner.gateway();
     gateway.call(Operation::Put(put("s/b", "secret")).into()).await.unwrap();
     owner.store.execute(&Operation::from(EncryptionRequest::End { prefix: "s/".into() }).into()).unwrap();
-    let guesses = ["third", "second", "first"].map(|guess| [Some(put("s/a", guess)), Some(put("s/a", guess))]);
+    let guesses = ["third", "second", "first"].map(|guess| vec![Some(Operation::Put(put("s/a", guess))); 2]);
     *gateway.store().interruptions.lock().unwrap() = guesses.concat();
     let answer = gateway.call(if_value("s/a", "secret", put("open", "yes"))).await;
     assert_eq!(answer, Err(BackendError::PlainValueChanged));
@@ -321,8 +351,7 @@ async fn encrypted_values_cannot_be_sorted() {
 async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
     let owner = Owner::declared();
     let gateway = Served::with(Arc::new(trusting(owner.store.as_client(CLIENT)))).await;
-    let generation = owner.declaration.as_ref().unwrap().terms.accepted[0];
-    let forged = [&b"\0synod\x01"[..], &generation.0, &[0; 60]].concat();
+    let forged = owner.forged_value();
     let mut watching = Watching::start(&gateway).await;
     watching.create(prefix("s/", "s0")).await;
     let mut other = Watching::start(&gateway).await;

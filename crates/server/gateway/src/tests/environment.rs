@@ -112,3 +112,17 @@ fn a_gateway_listens_no_wider_than_etcd_would() {
         assert_eq!(is_covered, expected, "{urls} and {address}");
     }
 }
+
+#[test]
+fn authorities_do_not_stand_for_a_list_of_revoked_certificates_nor_a_socket_for_all_addresses() {
+    let authorities = files("authority.pem", "authority.pem").certificate;
+    let clients = Some(ClientCertificates { authorities, name_users: true, revoked: None });
+    let tls = open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap();
+    let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
+    let urls = ["unix://socket", "https://127.0.0.1:2379"].map(|url| url.parse().unwrap());
+    for (variable, value) in
+        [("ETCD_CRL_FILE", "list"), ("ETCD_CLIENT_CRL_FILE", ""), ("ETCD_LISTEN_CLIENT_URL", "unix://socket")]
+    {
+        assert!(check_variable(variable, value, &urls, &options).is_err(), "{variable}");
+    }
+}

@@ -207,6 +207,19 @@ async fn a_stream_ends_if_a_compaction_takes_the_rest_of_a_revision_of_which_it_
 }
 
 #[tokio::test]
+async fn a_stream_ends_if_the_rest_of_a_revision_of_which_it_has_had_fragments_may_not_be_read() {
+    let gateway = Served::with_options(Arc::new(Memory::default()), with_long_answers(8 * MIB)).await;
+    gateway.store.fill(20, 2, MIB, 0);
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { prev_kv: true, fragment: true, ..prefix("k", "l") }).await;
+    delete_all(&gateway, false).await.unwrap();
+    assert!(watching.next().await.fragment);
+    gateway.store.restrict(&["other"]);
+    let end = end_after_fragments(watching).await;
+    assert!(end.message().contains("permission denied"), "{end}");
+}
+
+#[tokio::test]
 async fn a_stream_says_so_if_a_revision_is_too_large_for_a_watch() {
     let options = with_long_answers(8 * MIB);
     let gateway = Served::with_options(Arc::new(Memory::default()), options).await;

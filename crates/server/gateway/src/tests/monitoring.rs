@@ -55,7 +55,7 @@ async fn a_full_store_is_unhealthy_but_ready_and_is_known_as_full_without_a_quor
 }
 
 /// A store in which the gateway's key has used 1,000 bytes of this live budget.
-struct Budgeted(Memory, Mutex<u64>);
+pub(super) struct Budgeted(pub(super) Memory, pub(super) Mutex<u64>);
 
 impl Backend for Budgeted {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {

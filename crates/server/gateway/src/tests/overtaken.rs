@@ -2,12 +2,17 @@
 
 use super::Served;
 use super::cluster::soon;
+use super::monitoring::Budgeted;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
+use crate::Options;
 use crate::api::etcdserverpb as pb;
-use std::sync::Arc;
+use crate::gateway::Gateway;
+use std::sync::{Arc, Mutex};
 use synod_etcd::{Announcement, Answer, GatewayRequest, Level, Operation, PutRequest, Revision};
 use synod_kernel::ClientId;
+use synod_net::http::Stop;
+use tokio::time::Instant;
 
 /// A gateway with a watch of the key `a`, and another way to its store.
 async fn watched(store: Memory) -> (Served, Watching, Memory) {
@@ -102,5 +107,19 @@ async fn a_watch_is_cancelled_if_its_events_are_removed_or_the_store_is_below_le
         overtake(&gateway, &other, &["a", "a", "a"]);
         let cancelled = soon(watching.next()).await;
         assert!(cancelled.canceled && cancelled.compact_revision == 5, "{level}: {cancelled:?}");
+    }
+}
+
+/// Only a store with a retention tells the usage of budgets.
+#[tokio::test(start_paused = true)]
+async fn below_level_4_a_compaction_leaves_other_gateways_time_in_spite_of_a_retention() {
+    for (level, pauses) in [(Level::NEWEST, false), (Level::LONG_HISTORIES, true)] {
+        let store = Memory::default().at(level);
+        store.execute(&Operation::Gateways(GatewayRequest::Announce(Announcement::default())).into()).unwrap();
+        let backend = Arc::new(Budgeted(store, Mutex::default()));
+        let gateway = Gateway::new(backend, &[], Options::default(), Stop::default().signal());
+        let begun = Instant::now();
+        gateway.compact(Revision::FIRST).await.unwrap();
+        assert_eq!(Instant::now() > begun, pauses, "{level}");
     }
 }

@@ -104,3 +104,17 @@ async fn an_earlier_term_can_neither_proclaim_nor_resign_for_the_present_one_wit
     let leader = gateway.call::<LeaderResponse>("v3electionpb.Election/Leader", LeaderRequest { name: "q".into() });
     assert_eq!(leader.await.unwrap().kv.unwrap().value, "present");
 }
+
+#[tokio::test]
+async fn a_leader_that_has_proclaimed_still_ends_with_its_lease() {
+    let gateway = Served::start().await;
+    gateway.grant_lease(1).await;
+    let campaign = CampaignRequest { name: "q".into(), lease: 1, value: "first".into() };
+    let won: CampaignResponse = gateway.call("v3electionpb.Election/Campaign", campaign).await.unwrap();
+    let proclaim = ProclaimRequest { leader: won.leader, value: "second".into() };
+    gateway.call::<ProclaimResponse>("v3electionpb.Election/Proclaim", proclaim).await.unwrap();
+
+    gateway.end_lease(1).await;
+    let leader = gateway.call::<LeaderResponse>("v3electionpb.Election/Leader", LeaderRequest { name: "q".into() });
+    assert_eq!(leader.await.unwrap_err().message(), "election: no leader");
+}

@@ -4,7 +4,9 @@ use crate::BackendError;
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use synod_etcd::{Answer, EtcdStore, Level, Levels, Operation, Request};
+use synod_etcd::{
+    Answer, AuthRequest, Caller, EtcdStore, KeyRange, Level, Levels, Operation, Permission, PermissionKind, Request,
+};
 use synod_governance::Rights;
 use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
@@ -13,6 +15,11 @@ use synod_state::{Context, Space, StateMachine};
 use tokio::sync::{Semaphore, watch};
 
 pub(super) const CLIENT: ClientId = ClientId::new([1; 32]);
+
+/// A user that a certificate has named.
+pub(crate) fn user(name: &str) -> Caller {
+    Caller::User { name: name.to_owned(), login: None }
+}
 
 pub(crate) struct Memory {
     store: EtcdStore,
@@ -71,13 +78,33 @@ impl Memory {
         *self.rights.lock().unwrap() = (!rights.are_full()).then(|| Arc::new(rights));
     }
 
+    /// Enables authentication with two users without passwords: `root`, and `ann`, who may read and write the keys with
+    /// these prefixes. Each has the role of its own name.
+    pub(crate) fn enable_users(&self, prefixes_of_ann: &[&'static str]) {
+        let administer = |request| {
+            let answer = self.execute(&Operation::Auth(request).into());
+            assert!(matches!(answer, Ok(Answer::Auth { .. })), "{answer:?}");
+        };
+        for name in ["root", "ann"].map(str::to_owned) {
+            administer(AuthRequest::RoleAdd { role: name.clone() });
+            administer(AuthRequest::UserAdd { name: name.clone(), password: None });
+            administer(AuthRequest::UserGrantRole { name: name.clone(), role: name });
+        }
+        for prefix in prefixes_of_ann {
+            let range = KeyRange::with_prefix(&Bytes::from(*prefix));
+            let permission = Permission { kind: PermissionKind::ReadWrite, range };
+            administer(AuthRequest::RoleGrantPermission { role: "ann".to_owned(), permission });
+        }
+        administer(AuthRequest::Enable);
+    }
+
     /// The same store at another level.
     pub(super) fn at(self, first: Level) -> Self {
         Self { store: self.store.with_levels(Levels { cluster: Digest::ZERO, first, needed: 1 }), ..self }
     }
 
     /// Another backend for the same store, with the key of this client.
-    pub(super) fn as_client(&self, client: ClientId) -> Self {
+    pub(crate) fn as_client(&self, client: ClientId) -> Self {
         Self::new(self.store.clone(), self.state.clone(), client)
     }
 
@@ -148,7 +175,7 @@ impl Memory {
     }
 
     /// Lets the replicas vanish.
-    pub(super) fn stop(&self) {
+    pub(crate) fn stop(&self) {
         self.is_down.store(true, Ordering::Relaxed);
     }
 }

@@ -152,3 +152,15 @@ fn other_machines_are_served_without_tls_only_on_request() {
         assert!(Options { allows_plaintext: true, ..options }.check_urls(&clients, []).is_ok());
     }
 }
+
+#[test]
+fn only_a_certificate_that_the_address_demands_replaces_the_login_of_other_machines() {
+    let authorities = files("authority.pem", "authority.pem").certificate;
+    let demanded = Some(ClientCertificates { authorities, name_users: false, revoked: None });
+    let urls = ["https://0.0.0.0:1", "http://0.0.0.0:2", "https://127.0.0.1:3"];
+    for (clients, expected) in [(None, [true, true, false]), (demanded, [false, true, false])] {
+        let tls = open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap();
+        let options = Options { tls: Some(Arc::new(tls)), ..Options::default() };
+        assert_eq!(urls.map(|url| options.demands_login_at(&url.parse().unwrap())), expected);
+    }
+}

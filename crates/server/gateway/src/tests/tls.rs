@@ -178,6 +178,66 @@ async fn the_open_connection_of_a_withdrawn_authority_ends_and_others_stay() {
     only_ann_is_cut_off(clients, "reissued.pem", || fs::write(&trusted, &of_other).unwrap()).await;
 }
 
+/// TLS that trusts `authority.pem` and has revoked nobody, by the files `trusted` and `list` in this folder.
+fn with_files_in(folder: &Path) -> Tls {
+    let [authorities, list] = ["trusted", "list"].map(|name| folder.join(name));
+    fs::write(&authorities, fs::read(file("authority.pem")).unwrap()).unwrap();
+    fs::write(&list, fs::read(file("revokes-nobody.crl")).unwrap()).unwrap();
+    let clients = Some(ClientCertificates { authorities, name_users: false, revoked: Some(list) });
+    open(TlsFiles { clients, ..files("gateway.pem", "gateway.pem") }).unwrap()
+}
+
+fn revoke_ann(folder: &Path) {
+    fs::write(folder.join("list"), fs::read(file("revokes-ann.crl")).unwrap()).unwrap();
+}
+
+/// Why an open connection with these certificates ends within two minutes of the paused clock, if it does.
+async fn end_of(tls: &Tls, chain: &[&str]) -> Option<Refusal> {
+    let chain: Vec<_> = chain.iter().map(|name| CertificateDer::from_pem_file(file(name)).unwrap()).collect();
+    tokio::time::timeout(Duration::from_secs(121), tls.revokes(&chain)).await.ok()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_list_is_read_again_for_open_connections_and_holds_for_each_certificate_of_a_chain() {
+    let folder = tempfile::tempdir().unwrap();
+    let tls = with_files_in(folder.path());
+    let chain = ["gateway.pem", "ann.pem"];
+    assert!(end_of(&tls, &chain).await.is_none());
+    revoke_ann(folder.path());
+    assert!(matches!(end_of(&tls, &chain).await, Some(Refusal::Revoked(_))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn files_that_cannot_be_read_end_no_connection_and_broken_authorities_hide_no_revocation() {
+    let folder = tempfile::tempdir().unwrap();
+    let tls = with_files_in(folder.path());
+    for name in ["trusted", "list"] {
+        fs::remove_file(folder.path().join(name)).unwrap();
+    }
+    assert!(end_of(&tls, &["ann.pem"]).await.is_none());
+    revoke_ann(folder.path());
+    assert!(matches!(end_of(&tls, &["ann.pem"]).await, Some(Refusal::Revoked(_))));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_revoked_certificate_resumes_no_session() {
+    let folder = tempfile::tempdir().unwrap();
+    let tls = with_files_in(folder.path());
+    // The client remembers its session, and tries to resume it.
+    let ann = client(&TLS12, Some("ann.pem"));
+    shake(&tls, ann.clone()).await.unwrap();
+    revoke_ann(folder.path());
+    assert!(shake(&tls, ann).await.unwrap_err().contains("revoked"));
+}
+
+#[tokio::test]
+async fn a_certificate_names_no_user_unless_the_operator_has_asked_for_that() {
+    let folder = tempfile::tempdir().unwrap();
+    let tls = with_files_in(folder.path());
+    let (_, user) = shake(&tls, client(&TLS13, Some("ann.pem"))).await.unwrap();
+    assert_eq!(user, None);
+}
+
 /// `authority.pem` has issued `ann.pem`, and `self-signed.pem` has issued `reissued.pem`.
 #[tokio::test(start_paused = true)]
 async fn a_withdrawn_authority_ends_within_a_minute_whatever_is_wrong_with_the_files() {

@@ -130,6 +130,17 @@ async fn watches_of_one_stream_see_the_present_and_the_past() {
     assert_eq!(watching.events().await, (0, vec![(Put, "a/2".to_owned(), 6)]));
 }
 
+#[tokio::test]
+async fn a_watch_that_begins_in_the_future_gets_no_earlier_event() {
+    let gateway = Served::start().await;
+    let mut watching = Watching::start(&gateway).await;
+    watching.create(pb::WatchCreateRequest { start_revision: 4, ..prefix("a", "") }).await;
+    for value in ["2", "3", "4"] {
+        gateway.put("a", value).await;
+    }
+    assert_eq!(soon(watching.events()).await.1, [(EventType::Put, "a".to_owned(), 4)]);
+}
+
 /// Kubernetes reads from its cache once this has told it how old the cache is.
 #[tokio::test]
 async fn progress_is_told_after_all_events() {

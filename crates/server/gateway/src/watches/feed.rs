@@ -355,3 +355,6 @@ impl State {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

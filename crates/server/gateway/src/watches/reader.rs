@@ -198,3 +198,6 @@ impl Reader {
         answer.map_err(NoBatch::Unanswered)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::Options;
-use crate::tests::store::Memory;
+use crate::tests::store::{Memory, user};
 use synod_net::http::Stop;
 
 /// A gateway whose key may read what begins with `a`, and which has just been allowed to watch the key `a`.
@@ -32,4 +32,24 @@ async fn a_permission_does_not_outlast_a_change_of_rights() {
     store.restrict(&["b"]);
     gateway.rights.send_replace(());
     assert_eq!(verdict(&gateway, "a").await, Err(Code::PermissionDenied));
+}
+
+/// A change of rights through another gateway is not told at once.
+#[tokio::test(start_paused = true)]
+async fn a_permission_stands_only_for_a_moment() {
+    let stop = Stop::default();
+    let (gateway, store) = permitted(&stop).await;
+    store.restrict(&["b"]);
+    tokio::time::advance(FRESH_FOR).await;
+    assert_eq!(verdict(&gateway, "a").await, Err(Code::PermissionDenied));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_permission_does_not_stand_for_another_user() {
+    let stop = Stop::default();
+    let store = Arc::new(Memory::default());
+    store.enable_users(&["b"]);
+    let gateway = Gateway::new(store, &[], Options::default(), stop.signal());
+    assert_eq!(verdict(&gateway.on_behalf_of(user("root")), "a").await, Ok(()));
+    assert_eq!(verdict(&gateway.on_behalf_of(user("ann")), "a").await, Err(Code::PermissionDenied));
 }
