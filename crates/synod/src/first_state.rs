@@ -101,3 +101,6 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
     synod_folders::git::ignore_file(path)?;
     File::options().write(true).create_new(true).mode(0o600).open(path)
 }
+
+#[cfg(all(test, feature = "testing"))]
+mod tests;

@@ -154,3 +154,6 @@ impl<S: Service<Operation: fmt::Debug, Answer: fmt::Debug>> fmt::Debug for Prove
             .finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -38,3 +38,6 @@ pub fn trust_file<S: Service>(descriptor: impl AsRef<Path>) -> Result<Vec<u8>, E
     }
     Ok(file.to_vec())
 }
+
+#[cfg(all(test, feature = "testing"))]
+mod tests;

@@ -273,3 +273,6 @@ impl Services for Program {
         Ok((self.versions[position].machine)(setting))
     }
 }
+
+#[cfg(test)]
+mod tests;

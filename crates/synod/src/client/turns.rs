@@ -46,3 +46,6 @@ impl Turns {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,6 +1,7 @@
 //! What every service gets: its operations are decoded, and whatever goes wrong has an answer and changes nothing.
 #![allow(clippy::unwrap_used)]
 
+mod limits;
 mod pinned;
 mod shapes;
 mod signed;

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod outages;
+mod public;
 #[path = "../../examples/shapes/service.rs"]
 mod shapes;
 mod values;

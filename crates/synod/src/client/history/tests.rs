@@ -109,3 +109,61 @@ async fn every_kind_of_call_refuses_a_cluster_that_is_behind_the_folder() {
     }
     assert_eq!(cluster.client().await.call(1).await, Ok(1));
 }
+
+#[cfg(feature = "gateway")]
+#[tokio::test]
+async fn the_calls_that_only_gateways_make_refuse_a_cluster_that_is_behind_the_folder() {
+    use crate::client::stored::Fate;
+
+    let cluster = Cluster::of(ClusterBuilder::edition_2028().replicas(1), || Echo);
+    let file = NewestFile::of(&ClientFolder::open(cluster.client_folder()).unwrap());
+    let proved = Proved::new(Seq::new(1_000_000), 0);
+    let operation = bytes::Bytes::from_static(&[1]);
+    let is_refused = |fate| matches!(fate, Fate::<u8>::Called(Err(CallError::FallenBehind { .. })));
+    let with_receipt = false;
+
+    file.add(proved);
+    let client = cluster.client().await;
+    assert!(matches!(client.receipt_of(operation.clone()).await, Err(CallError::FallenBehind { .. })));
+
+    fs::remove_file(file.path()).unwrap();
+    file.add(proved);
+    let client = cluster.client().await;
+    assert!(is_refused(client.call_stored(&operation, with_receipt, |_| async { Ok(()) }).await));
+    assert!(is_refused(client.resume(Vec::new(), with_receipt).await));
+}
+
+#[tokio::test]
+async fn an_answer_that_arrives_after_a_loss_was_found_is_refused() {
+    let (_place, folder) = folder();
+    let history = History::open(&folder);
+    history.executed(Proved::default(), Seq::new(6)).unwrap();
+    let before = history.begin().unwrap();
+    history.executed(before, Seq::new(5)).unwrap_err();
+    assert_eq!(history.executed(before, Seq::new(7)), Err(CallError::FallenBehind { batch: 6 }));
+    assert_eq!(history.read(before, Seq::new(7)), Err(CallError::FallenBehind { batch: 6 }));
+}
+
+#[tokio::test]
+async fn a_client_learns_of_the_loss_that_another_program_of_its_folder_has_found() {
+    let (_place, folder) = folder();
+    let history = History::open(&folder);
+    NewestFile::of(&folder).add(Proved::new(Seq::new(9), 0).found_behind());
+    history.executed(Proved::default(), Seq::new(5)).unwrap();
+    history.0.save();
+    assert_eq!(history.begin(), Err(CallError::FallenBehind { batch: 9 }));
+}
+
+#[tokio::test]
+async fn a_client_that_has_found_a_loss_does_not_bring_back_the_file_that_the_operator_has_removed() {
+    let (_place, folder) = folder();
+    let file = NewestFile::of(&folder);
+    let history = History::open(&folder);
+    history.executed(Proved::default(), Seq::new(6)).unwrap();
+    let before = history.begin().unwrap();
+    history.executed(before, Seq::new(5)).unwrap_err();
+    fs::remove_file(file.path()).unwrap();
+    history.executed(before, Seq::new(7)).unwrap_err();
+    drop(history);
+    assert!(!file.path().exists());
+}
