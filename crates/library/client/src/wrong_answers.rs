@@ -94,3 +94,6 @@ impl WrongAnswers {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -164,3 +164,6 @@ pub fn write_client_folder(
     write_key(&path.join(TRANSPORT_KEY), "transport key of a client", transport)?;
     descriptor.write(&path.join(DESCRIPTOR_FILE))
 }
+
+#[cfg(test)]
+mod tests;

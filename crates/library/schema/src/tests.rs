@@ -3,9 +3,10 @@
 
 use super::*;
 use serde::de::{DeserializeOwned, Error};
-use serde::{Deserialize, Deserializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 use std::num::NonZero;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use synod_kernel::Digest;
 use synod_kernel::ed25519::SecretKey;
@@ -127,4 +128,66 @@ fn no_bit_of_a_signed_request_can_change() {
         assert!(!is_genuine(&changed, &cluster), "bit {bit}");
         assert!(!is_genuine(&sealed[..bit / 8], &cluster));
     }
+}
+
+#[test]
+fn fields_that_have_changed_places_and_parts_that_were_added_or_removed_are_differences() {
+    #[derive(Deserialize)]
+    struct Transfer {
+        from: u8,
+        to: u8,
+    }
+    #[derive(Deserialize)]
+    struct Swapped {
+        to: u8,
+        from: u8,
+    }
+    assert!(difference::<Transfer, Swapped>().is_some());
+    assert!(difference::<(u8, u8), (u8, u8, u8)>().is_some());
+    assert!(difference::<(u8, u8, u8), (u8, u8)>().is_some());
+}
+
+#[test]
+fn a_recursive_type_is_compared_at_every_depth() {
+    #[derive(Deserialize)]
+    struct Chain(u32, Option<Box<Chain>>);
+    #[derive(Deserialize)]
+    struct Head(u32, Option<Box<Tail>>);
+    #[derive(Deserialize)]
+    struct Tail(i32, Option<Box<Tail>>);
+    assert!(difference::<Chain, Head>().is_some());
+    assert!(difference::<Head, Chain>().is_some());
+}
+
+#[test]
+fn a_trust_file_keeps_the_notes_of_either_type() {
+    let noted = JsonForm { texts: [(0, TextForm::Uuid)].into(), ..JsonForm::default() };
+    for (operation_form, answer_form) in [(noted.clone(), JsonForm::default()), (JsonForm::default(), noted)] {
+        let file = TrustFile {
+            first: Vec::new(),
+            lineage: Vec::new(),
+            service: String::new(),
+            operation: Shape::of::<()>(),
+            answer: Shape::of::<()>(),
+            failure: Shape::of::<()>(),
+            operation_form,
+            answer_form,
+        };
+        assert_eq!(TrustFile::parse(&file.to_vec()), Some(file));
+    }
+}
+
+/// Otherwise all users of one trust file would sign the same "fresh" value.
+#[test]
+fn a_field_whose_default_changes_has_to_be_given() {
+    fn fresh() -> Option<u64> {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        Some(NEXT.fetch_add(1, Ordering::Relaxed))
+    }
+    #[derive(Serialize, Deserialize)]
+    struct Order {
+        #[serde(default = "fresh")]
+        id: Option<u64>,
+    }
+    assert_eq!(JsonForm::of_operation::<Order>().map(|form| form.defaults), Ok([((0, 0), None)].into()));
 }

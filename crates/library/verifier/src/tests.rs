@@ -5,6 +5,7 @@
 #[path = "../../state/tests/decoders/notary.rs"]
 mod notary;
 mod refusals;
+mod users;
 
 use super::*;
 use notary::Notary;

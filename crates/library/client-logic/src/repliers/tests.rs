@@ -70,3 +70,15 @@ fn who_was_not_heard_lately_is_asked_only_if_nobody_else_is_left_and_saves_no_tu
     let asked: Vec<u16> = (0..8).map(|_| choose(&mut repliers)).collect();
     assert!((0..4).all(|position| asked.contains(&position)), "{asked:?}: long ago is as good as never");
 }
+
+#[test]
+fn even_the_longest_delay_is_forgotten_at_last() {
+    let mut repliers = repliers();
+    let wait = ResultWait { asked: Duration::ZERO, agreed: Duration::from_millis(1) };
+    repliers.charge(ReplicaId::new(2), wait, Duration::from_secs(3600));
+    let is_asked_again = (0..4 * LOST_MAX).any(|_| {
+        all_heard(&mut repliers);
+        choose(&mut repliers) == 2
+    });
+    assert!(is_asked_again);
+}

@@ -286,3 +286,20 @@ fn a_postponed_request_is_sent_again_once_for_each_postponement_that_a_correct_r
     assert_eq!(asked.in_full(0, &executed(b"r")), []);
     let [(_, Outcome::Committed { .. })] = outcomes(&asked.in_full(1, &executed(b"r")))[..] else { panic!("not done") };
 }
+
+/// Otherwise a replier could shorten the delay that it pays for, by sending its digest just before the result.
+#[test]
+fn the_wait_for_a_result_counts_from_the_first_agreement_whatever_comes_later() {
+    let wait = crate::ResultWait { asked: Duration::from_millis(1000), agreed: Duration::from_millis(1001) };
+    let mut client = client();
+    client.set_time(wait.asked);
+    let mut asked = Asked::with(client);
+    let body = executed(&LARGE);
+    let others = asked.others();
+    asked.client.set_time(wait.agreed);
+    asked.by_digest(others[0], &body);
+    asked.by_digest(others[1], &body);
+    asked.client.set_time(wait.agreed + SHORT / 2);
+    asked.by_digest(asked.replier(), &body);
+    assert_eq!(asked.client.pending[&asked.ticket].result_wait(), Some(wait));
+}

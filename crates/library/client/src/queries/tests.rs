@@ -156,3 +156,16 @@ fn whoever_sends_a_long_result_just_in_time_is_not_asked_for_the_next_ones() {
     }
     assert_eq!(delayed, 1);
 }
+
+#[test]
+fn reads_beyond_the_limit_of_waiting_bytes_are_ordered() {
+    let mut queries = queries();
+    let now = Instant::now();
+    let largest = Bytes::from(vec![0; MAX_REQUEST_BYTES]);
+    for _ in 0..WAITING_MAX.1 / largest.len() {
+        queries.add(largest.clone(), oneshot::channel().0, false, now);
+    }
+    assert_eq!(read(&mut queries, "a", now).try_recv(), Ok(None));
+    assert_eq!(queries.next(|| 4, now).unwrap().operations.len(), 1, "a question is no larger than a request");
+    assert!(read(&mut queries, "a", now).try_recv().is_err(), "the queue has space again");
+}

@@ -217,3 +217,19 @@ fn a_folder_without_a_descriptor_is_told_its_own_mistake() {
     fs::remove_file(replica.join(DESCRIPTOR_FILE)).unwrap();
     assert!(said(replica).contains("synod join") && !said(replica).contains("genesis"));
 }
+
+#[test]
+fn no_error_quotes_the_line_of_a_file_that_may_be_the_secret_of_another_program() {
+    let (_folder, made) = made();
+    let settings = made.replicas[0].join(SETTINGS_FILE);
+    let text = "password: hunter2\n";
+    fs::write(&settings, text).unwrap();
+    let complaints = [
+        problem(&made.replicas[0]).to_string(),
+        ClusterFile::parse(text).unwrap_err().to_string(),
+        crate::read_toml::<toml::Table>(&settings, "a card", 1000).unwrap_err().to_string(),
+    ];
+    for complaint in complaints {
+        assert!(complaint.contains("line 1") && !complaint.contains("hunter2"), "{complaint}");
+    }
+}

@@ -80,3 +80,14 @@ fn as_many_clients_as_are_wanted_have_keys_and_folders_of_their_own() {
     let names: Vec<_> = registered.iter().map(|entry| entry.name.as_str()).collect();
     assert_eq!(names, ["dev", "dev-2", "dev-3"]);
 }
+
+#[test]
+fn no_operator_decides_alone_even_in_a_cluster_of_one_replica() {
+    let place = TempDir::new().unwrap();
+    let rules = synod_kernel::descriptor::Rules { is_joint: true, registry: None, retention: None, edition: None };
+    let founding = Founding { service: None, rules, origin: None, taken_names: Vec::new(), client_names: Vec::new() };
+    let options = DevOptions::local(1, 0, 7000, 7100).unwrap();
+    let settings = |_| crate::ReplicaSettings::default();
+    let made = dev_of_edition(&place.path().join("cluster"), &options, founding, settings).unwrap();
+    assert_eq!(made.cluster.contents().votes_needed(), 2);
+}

@@ -112,3 +112,35 @@ fn a_link_in_place_of_the_rules_is_refused() {
     ignore_folder(site.path()).unwrap_err();
     assert_eq!(fs::read_to_string(site.path().join("other")).unwrap(), "content");
 }
+
+#[test]
+fn the_innermost_repository_ignores_a_file_in_a_subfolder_without_the_rules_beside_it() {
+    let outer = repository();
+    git(outer.path(), "init inner");
+    let inner = outer.path().join("inner");
+    let backups = inner.join("backups");
+    fs::create_dir(&backups).unwrap();
+    ignore_file(&backups.join("snapshot")).unwrap();
+    fs::remove_file(backups.join(FILE)).unwrap();
+    make_files(&inner, &["backups/snapshot", "snapshot"]);
+    assert_eq!(staged(&inner), ["snapshot"]);
+}
+
+#[test]
+fn no_key_is_written_where_git_cannot_be_told_to_ignore_it() {
+    let site = repository();
+    fs::create_dir(site.path().join(FILE)).unwrap();
+    let key = site.path().join("client.key");
+    write_key(&key, "a key", &Zeroizing::new([7; 32])).unwrap_err();
+    assert!(!key.exists());
+}
+
+#[test]
+fn a_folder_that_is_only_named_like_that_of_waiting_keys_hides_nothing_around_it() {
+    let site = repository();
+    let folder = site.path().join(crate::NEXT_FOLDER);
+    fs::create_dir(&folder).unwrap();
+    write_key(&folder.join("client.key"), "a key", &Zeroizing::new([7; 32])).unwrap();
+    make_files(site.path(), &["cluster.toml"]);
+    assert_eq!(staged(site.path()), ["cluster.toml"]);
+}

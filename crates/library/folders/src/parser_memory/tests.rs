@@ -38,3 +38,15 @@ fn an_error_does_not_repeat_a_long_text() {
         assert!(ClusterFile::parse(&text).unwrap_err().to_string().len() < 2000);
     }
 }
+
+#[test]
+fn files_with_secrets_and_all_other_files_of_toml_have_the_same_bound() {
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    let path = file.path().to_owned();
+    std::fs::write(&path, "{".repeat(500_000)).unwrap();
+    let as_secret = crate::durable::read_secret(file.as_file_mut(), &path, "a share", MAX_BYTES).map(drop);
+    let as_public = crate::read_toml::<toml::Table>(&path, "a card", MAX_BYTES).map(drop);
+    for read in [as_secret, as_public] {
+        assert!(read.is_err_and(|error| error.to_string().contains("so many values")));
+    }
+}

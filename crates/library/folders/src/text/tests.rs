@@ -55,3 +55,12 @@ fn what_mail_and_editors_leave_in_a_file_is_named_with_its_line() {
         assert!(complaint(text).starts_with(begins), "{text:?}: {}", complaint(text));
     }
 }
+
+#[test]
+fn a_secret_is_refused_in_place_of_another_file_however_it_was_saved() {
+    let key = "# synod secret, keep private: a key\n0707\n";
+    let marked = format!("\u{feff}{key}");
+    for bytes in [key.into(), format!("\r\n{key}").into(), in_utf16(&marked, u16::to_le_bytes), marked.into()] {
+        assert_eq!(decode(&bytes), Err(TextError::Secret), "{bytes:02x?}");
+    }
+}

@@ -94,3 +94,27 @@ fn damaged_shapes_and_values_cause_no_panic() {
     }
     assert!(decoded > 1000, "only {decoded} values were decoded");
 }
+
+#[test]
+fn an_answer_is_not_read_in_part_or_as_another_value() {
+    assert_eq!(decode(&Shape::of::<u8>(), &[7, 0]), None);
+    let nested = Shape::of::<Option<Option<u8>>>();
+    assert_eq!(decode(&nested, &[1, 1, 7]), Some(json!(7)));
+    assert_eq!(decode(&nested, &[1, 0]), None, "it would look like `None`");
+}
+
+#[test]
+fn both_conversions_stop_at_the_limit_of_depth() {
+    #[derive(Deserialize)]
+    #[expect(dead_code, reason = "the type is only traced")]
+    struct Nested(Vec<Nested>);
+
+    let shape = Shape::of::<Nested>();
+    // Each list is two levels, because the struct around it is one.
+    for (lists, fits) in [(super::DEPTH_MAX / 2 - 1, true), (super::DEPTH_MAX / 2 + 1, false)] {
+        let bytes = [vec![1; lists - 1], vec![0]].concat();
+        assert_eq!(decode(&shape, &bytes).is_some(), fits);
+        let json = "[".repeat(lists) + &"]".repeat(lists);
+        assert_eq!(super::encode(&shape, &JsonForm::default(), &json).is_ok(), fits);
+    }
+}

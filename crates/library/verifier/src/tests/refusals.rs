@@ -84,3 +84,47 @@ fn a_development_cluster_is_trusted_only_on_request() {
     assert!(matches!(Verifier::open(&file, false), Err(Error::Trust(why)) if why.contains("development")));
     assert!(Verifier::open(&file, true).is_ok());
 }
+
+#[test]
+fn a_late_answer_of_an_ended_epoch_does_not_revive_that_epoch() {
+    let first = first_epoch();
+    let second = first.changed(100, |_| {});
+    let mut verifier = verifier();
+    let before = verifier.progress().unwrap();
+    verdict(&mut verifier, second.prove(&[executed(&second, 105)])).unwrap();
+    verifier.verify(&request(&verifier), before, first.prove(&[executed(&first, 99)])).unwrap();
+    let made_up = verdict(&mut verifier, first.prove(&[executed(&first, 106)]));
+    assert!(matches!(made_up, Err(Error::Unverified(_))), "{made_up:?}");
+}
+
+#[test]
+fn no_receipt_of_a_proof_may_lie_after_the_end_of_its_epoch() {
+    let first = first_epoch();
+    let second = first.changed(100, |_| {});
+    let file = first.prove(&[executed(&first, 99), executed(&first, 101), executed(&first, 100)]);
+    let verified = Proof::from_file(&file.into()).unwrap().verify(&second.chain, &Weakness::ALL);
+    assert!(matches!(verified, Err(ProofError::AfterEnd { .. })));
+}
+
+/// The replicas of a later epoch sign what they find in their state, which one replica may have made up before.
+#[test]
+fn no_receipt_of_a_proof_may_be_executed_by_an_epoch_that_tolerates_no_lies() {
+    let weak = first_epoch().changed(100, |draft| draft.descriptor.protocol = Protocol::Paxos);
+    let strong = weak.changed(200, |draft| draft.descriptor.protocol = Protocol::Pbft);
+    let verify = |batches: [u64; 3]| {
+        let file = strong.prove(&batches.map(|batch| executed(&strong, batch)));
+        Proof::from_file(&file.into()).unwrap().verify(&strong.chain, &[]).err()
+    };
+    assert_eq!(verify([201, 100, 202]), None);
+    assert_eq!(verify([201, 200, 202]), Some(ProofError::Weak(vec![Weakness::SingleReplica])));
+}
+
+#[test]
+fn the_version_that_has_executed_a_request_counts_and_not_the_one_that_signs() {
+    let upgraded = first_epoch().changed(100, |draft| draft.service = ServiceName::new("promises/2").ok());
+    let file = TrustFile { service: "promises/2".to_owned(), ..trust_file(&first_epoch()) };
+    let mut verifier = Verifier::open(&file.to_vec(), false).unwrap();
+    let earlier = upgraded.executed(100, &[(request(&verifier), vec![0])]);
+    let verdict = verdict(&mut verifier, upgraded.prove(&[earlier]));
+    assert!(matches!(&verdict, Err(Error::Trust(why)) if why.contains("another version")), "{verdict:?}");
+}
