@@ -133,3 +133,6 @@ impl Declaration {
         self.outranks(earlier) && (is_newly_appointed || keeps_generations)
     }
 }
+
+#[cfg(test)]
+mod tests;

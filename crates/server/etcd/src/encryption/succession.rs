@@ -131,3 +131,6 @@ impl Succession {
         self.appointments.last().expect("a succession is never empty")
     }
 }
+
+#[cfg(test)]
+mod tests;

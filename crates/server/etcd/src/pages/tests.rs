@@ -70,3 +70,38 @@ fn a_list_with_a_limit_keeps_few_keys_even_if_all_values_are_equal() {
         assert!(passes.size().0 < 6);
     }
 }
+
+/// Offers a page a key whose value of 1000 bytes is still a delta.
+fn offer_delta(page: &mut Page<'_>, number: u32) -> bool {
+    let kv = KeyValue { key: format!("k{number}").into(), ..KeyValue::default() };
+    let position = Position { revision: Revision::new(2), index: number };
+    page.offer_without_value(kv, Absent { position, length: 1000 })
+}
+
+#[test]
+fn a_value_that_is_not_built_yet_takes_its_room_in_a_page_until_its_key_is_dropped() {
+    let all = RangeRequest::default();
+    let mut page = Page::new(&all, 2500);
+    assert_eq!([1, 2, 3].map(|number| offer_delta(&mut page, number)), [true, true, false]);
+
+    let last_two = RangeRequest { limit: 2, sort_order: SortOrder::Descend, ..RangeRequest::default() };
+    let mut page = Page::new(&last_two, 2500);
+    assert_eq!([1, 2, 3, 4].map(|number| offer_delta(&mut page, number)), [true; 4]);
+    let (kvs, more) = page.finish_with(|position| format!("v{}", position.index).into());
+    assert_eq!(Vec::from_iter(kvs.iter().map(|kv| &kv.value)), ["v4", "v3"]);
+    assert!(more);
+}
+
+#[test]
+fn keys_that_are_too_large_or_too_many_for_one_answer_give_none_instead_of_a_part() {
+    let count_of = |request: RangeRequest, kv: &KeyValue, keys| {
+        request.answer_from(Revision::new(9), core::iter::repeat_n(kv, keys)).map(|answer| answer.count)
+    };
+    let large = KeyValue { value: alloc::vec![0; MAX_RESULT_BYTES / 2].into(), ..KeyValue::default() };
+    assert_eq!(count_of(RangeRequest::default(), &large, 1), Some(1));
+    assert_eq!(count_of(RangeRequest::default(), &large, 2), None);
+
+    let counting = RangeRequest { count_only: true, ..RangeRequest::default() };
+    assert_eq!(count_of(counting.clone(), &large, MAX_COUNTED), Some(MAX_COUNTED as u64));
+    assert_eq!(count_of(counting, &large, MAX_COUNTED + 1), None);
+}

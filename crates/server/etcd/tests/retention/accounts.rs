@@ -1,12 +1,12 @@
 //! Clients that share an account share its budgets, and nothing else.
 
 use crate::budgets::{CLIENTS, change_something};
-use crate::cluster::{Cluster, HONEST, OTHER, RETENTION, THIEF, store, text, undo_of};
-use crate::governed::{Governed, id};
-use crate::joint::{ALICE, BOB};
+use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, store, text, undo_of};
+use crate::governed::{GUEST, Governed, id};
+use crate::joint::{ALICE, BOB, register};
 use synod_etcd::history::{HistoryAnswer, HistoryRequest};
-use synod_etcd::{AuthRequest, Operation};
-use synod_governance::audit::account_id;
+use synod_etcd::{Answer, AuthRequest, Operation, PutRequest};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, account_id};
 use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer, SystemOperation};
 use synod_kernel::descriptor::{Budget, Edition};
 use synod_testkit::chooser::{Chooser, Seeded};
@@ -146,5 +146,68 @@ fn no_operation_raises_what_counts_for_another_account_and_all_is_refunded_whoev
         it.pass(RETENTION + 200);
         assert_eq!(it.accounts(), [], "seed {seed}");
         assert!(it.service.seal().map().scan(&[0, 26], Some(&[0, 29])).next().is_none(), "seed {seed}: a bill is left");
+    }
+}
+
+#[test]
+fn the_puts_of_one_request_count_together_against_a_shared_budget() {
+    let mut it = with_shop(&[THIEF]);
+    let value = text(&"x".repeat(10_000));
+    let put = |key: &str| Operation::Put(PutRequest { key: text(key), value: value.clone(), ..PutRequest::default() });
+    let answers = it.run_together(THIEF, &["a", "b", "c", "d", "e", "f", "g"].map(put));
+    let written = answers.iter().filter(|answer| matches!(answer, Answer::Put(_))).count();
+    assert_eq!(written as u64, BUDGET.live_bytes / 10_000);
+}
+
+#[test]
+fn the_deletions_of_an_outsider_do_not_get_the_clients_of_an_account_refused() {
+    let mut it = with_shop(&[HONEST]);
+    for letter in 'a'..='j' {
+        assert!(it.put(HONEST, "key", &letter.to_string().repeat(10_000)));
+    }
+    assert!(it.delete(THIEF, "key"));
+    let charged = it.service.audit_log().account(account_id("shop")).unwrap();
+    assert!(charged.history_bytes > BUDGET.history_bytes, "{charged:?}");
+    assert!(it.put(HONEST, "key", ""));
+}
+
+#[test]
+fn a_vote_on_the_budget_of_an_account_leaves_each_client_its_own_rights() {
+    let mut it = with_shop(&[HONEST]);
+    let confined = Rights { write: vec![text("own/")], ..in_shop(None) };
+    it.decide(Action::Grant { client: id(THIEF), rights: confined });
+    let change = BudgetChange { live_bytes: Some(1 << 20), history_bytes: None };
+    it.decide(Action::Budget { client: id(HONEST), change });
+    assert_eq!(it.usage(THIEF).live.budget_bytes, 1 << 20);
+    assert!(it.put(THIEF, "own/key", ""));
+    assert!(!it.put(THIEF, "key", ""));
+}
+
+#[test]
+fn a_new_client_cannot_bring_budgets_of_its_own_into_an_account() {
+    let mut it = with_shop(&[HONEST]);
+    let Action::Register { name, keys, .. } = register("guest", GUEST) else { unreachable!() };
+    let rights = in_shop(Some(Budget { live_bytes: 1 << 30, history_bytes: 1 << 30 }));
+    assert_eq!(it.propose(ALICE, Action::Register { name, keys, rights }), SystemAnswer::Denied(Denial::OtherBudgets));
+}
+
+#[test]
+fn an_auditor_sees_all_accounts_and_revoked_sharers_and_any_other_client_only_its_account() {
+    let mut it = Cluster::of_edition();
+    it.put(OTHER, "early", "on its own account");
+    for client in [THIEF, OTHER] {
+        it.decide(Action::Grant { client: id(client), rights: Rights { read: Vec::new(), ..in_shop(None) } });
+        assert!(it.put(client, "key", "value"));
+    }
+    it.decide(Action::Revoke { client: id(THIEF) });
+    let mut seen_by = |client| {
+        let answer = it.answer(client, &SystemOperation::Audit(AuditQuestion::Accounts { after: None }));
+        let SystemAnswer::Audit(AuditAnswer::Accounts(accounts)) = answer else { panic!("{answer:?}") };
+        Vec::from_iter(accounts.iter().map(|account| (account.client.name.clone(), account.is_charged())))
+    };
+    assert_eq!(seen_by(OTHER), [("shop".to_owned(), true)]);
+    let all = seen_by(ALICE);
+    for (name, is_charged) in [("shop", true), ("other", true), ("thief", false)] {
+        assert!(all.contains(&(name.to_owned(), is_charged)), "{name} in {all:?}");
     }
 }

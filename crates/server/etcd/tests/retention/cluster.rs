@@ -1,5 +1,6 @@
 //! A jointly governed store with three clients that may write everything.
 
+use crate::fixture::{ask_as, body, run};
 use crate::governed::{Governed, id};
 use crate::joint::{ALICE, BOB, CLOCKS, SHOP, register};
 use bytes::Bytes;
@@ -108,6 +109,16 @@ impl Cluster {
 
     pub(crate) fn run(&mut self, client: u8, operation: Operation) -> Answer {
         Answer::parse(&self.result(client, &operation)).unwrap()
+    }
+
+    /// Sends operations in one request.
+    pub(crate) fn run_together(&mut self, client: u8, operations: &[Operation]) -> Vec<Answer> {
+        self.seq += 1;
+        let encoded: Vec<Vec<u8>> = operations.iter().map(Encode::to_bytes).collect();
+        let encoded: Vec<&[u8]> = encoded.iter().map(Vec::as_slice).collect();
+        let request = ask_as(id(client), 1 + self.seq / 60, 1 + self.seq % 60, &encoded);
+        let ReplyBody::Executed(results) = body(&run(&mut self.service, self.seq, &request)) else { panic!("refused") };
+        results.iter().map(|result| Answer::parse(result).unwrap()).collect()
     }
 
     pub(crate) fn ask(&mut self, request: HistoryRequest) -> HistoryAnswer {

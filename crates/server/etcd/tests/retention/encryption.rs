@@ -1,19 +1,20 @@
 //! The store guards declared prefixes, and the operators can take a false declaration back.
 
 use crate::cluster::{Cluster, HONEST, OTHER, THIEF, text, undo_of};
-use crate::governed::{id, public, secret};
+use crate::governed::{GUEST, id, public, secret};
 use crate::joint::{ALICE, BOB};
 use bytes::Bytes;
 use synod_etcd::encryption::{
     ClientKeys, Declaration, Declined, EncryptionRequest, EncryptionResponse, Generation, GenerationId, MARKER,
-    MAX_DECLARATIONS_OF_CLIENT, Rule, RuleState, Sealed, Succession, Terms, VALUE_VERSION,
+    MAX_DECLARATIONS_OF_CLIENT, Reader, Rule, RuleState, Sealed, Standing, Succession, Terms, VALUE_VERSION,
 };
-use synod_etcd::{Answer, Error, Level, Operation, PutRequest, RequestOp, TxnRequest};
-use synod_governance::{Action, Rights};
+use synod_etcd::history::Undo;
+use synod_etcd::{Answer, Error, Level, MAX_KEY_BYTES, Operation, PutRequest, RequestOp, TxnRequest};
+use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::ed25519::Ed25519Signer;
-use synod_kernel::{Digest, Encode};
-use synod_state::Space;
+use synod_kernel::{Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
+use synod_state::{Space, StateMachine};
 
 /// The seed of every owner's recovery key.
 const RECOVERY: u8 = 77;
@@ -67,6 +68,26 @@ impl Cluster {
 
     fn declare(&mut self, owner: u8, prefix: &str, generations: u8) {
         assert_eq!(self.offer(owner, signed(owner, terms(owner, prefix, generations))), Ok(EncryptionResponse::Done));
+    }
+
+    fn states(&mut self) -> Vec<RuleState> {
+        self.rules().iter().map(|rule| rule.state).collect()
+    }
+
+    fn end_rule(&mut self, prefix: &str) {
+        let end = Operation::from(EncryptionRequest::End { prefix: text(prefix) }).to_bytes();
+        let action = Action::Execute { operations: vec![end.into()] };
+        self.propose(ALICE, action.clone());
+        self.propose(BOB, action);
+    }
+
+    /// Has the honest client take a prefix of the thief over, with the recovery key.
+    fn recover(&mut self, prefix: &str) {
+        let key = secret(RECOVERY);
+        let heir = Ed25519Signer::client(secret(HONEST));
+        let mut recovered = terms(THIEF, prefix, 2);
+        recovered.succession = recovered.succession.appoint(keys(HONEST), &heir, [&key, &key]).unwrap();
+        assert_eq!(self.offer(HONEST, signed(HONEST, recovered)), Ok(EncryptionResponse::Done));
     }
 
     fn takes(&mut self, key: &str, value: Bytes) -> bool {
@@ -166,6 +187,9 @@ fn one_client_cannot_take_all_declarations() {
     for number in 0..MAX_DECLARATIONS_OF_CLIENT {
         it.declare(THIEF, &format!("t/{number}/"), 1);
     }
+    // A declaration still takes its place when its rule has ended, and when it has got another owner.
+    it.end_rule("t/1/");
+    it.recover("t/2/");
     let further = signed(THIEF, terms(THIEF, "u/", 1));
     assert_eq!(it.offer(THIEF, further), Ok(EncryptionResponse::Declined(Declined::TooMany)));
     it.declare(THIEF, "t/0/", 2);
@@ -192,10 +216,7 @@ fn below_a_rule_that_has_ended_the_open_rule_around_it_holds() {
     let mut it = Cluster::of_edition();
     it.declare(HONEST, "s/", 1);
     it.declare(HONEST, "s/inner/", 2);
-    let end = Operation::from(EncryptionRequest::End { prefix: text("s/inner/") }).to_bytes();
-    let action = Action::Execute { operations: vec![end.into()] };
-    it.propose(ALICE, action.clone());
-    it.propose(BOB, action);
+    it.end_rule("s/inner/");
     assert!(!it.takes("s/inner/a", text("plain")));
     assert!(!it.takes("s/inner/a", naming(2)));
     assert!(it.takes("s/inner/a", naming(1)));
@@ -272,4 +293,181 @@ fn below_a_restored_prefix_no_value_is_stored_until_its_owner_declares_it_again(
 
     it.declare(HONEST, "s/", 2);
     assert!(it.takes("s/a", naming(2)));
+}
+
+#[test]
+fn a_restored_prefix_stays_with_its_owner_and_a_rule_that_has_ended_stays_so() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "ended/", 1);
+    it.declare(HONEST, "s/", 1);
+    it.end_rule("ended/");
+    let mut backup = it.service.seal().map().clone();
+    synod_etcd::restore(&mut Space::new(&mut backup), |revision| revision.next());
+    it.service = it.service.with_state(Some(backup));
+    assert_eq!(it.states(), [RuleState::Ended, RuleState::Restored]);
+
+    for (prefix, why) in [("s/", Declined::Outranked), ("s/inner/", Declined::Overlaps), ("s", Declined::Overlaps)] {
+        let answer = it.offer(THIEF, signed(THIEF, terms(THIEF, prefix, 2)));
+        assert_eq!(answer, Ok(EncryptionResponse::Declined(why)), "{prefix}");
+    }
+    it.declare(OTHER, "ended/inner/", 1);
+}
+
+#[test]
+fn a_prefix_whose_rule_has_ended_is_not_declared_again_inside_that_of_another_owner() {
+    let mut it = Cluster::of_edition();
+    it.declare(THIEF, "s/inner/", 1);
+    it.end_rule("s/inner/");
+    it.declare(HONEST, "s/", 1);
+    let again = signed(THIEF, terms(THIEF, "s/inner/", 2));
+    assert_eq!(it.offer(THIEF, again), Ok(EncryptionResponse::Declined(Declined::Overlaps)));
+}
+
+#[test]
+fn a_value_needs_the_marker_the_version_and_a_whole_generation() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    let header_bytes = MARKER.len() + 1 + 8;
+    assert!(it.takes("s/a", naming(1).slice(..header_bytes)));
+    assert!(!it.takes("s/a", naming(1).slice(..header_bytes - 1)));
+    for place in 0..header_bytes {
+        let mut value = naming(1).to_vec();
+        value[place] ^= 2;
+        assert!(!it.takes("s/a", value.into()), "byte {place}");
+    }
+}
+
+#[test]
+fn a_plain_value_is_refused_behind_any_other_step_of_a_transaction() {
+    let mut it = Cluster::of_edition();
+    it.declare(HONEST, "s/", 1);
+    let put = |key, value| RequestOp::Put(PutRequest { key: text(key), value, ..PutRequest::default() });
+    for first in [put("s/a", naming(1)), put("t", text("plain")), RequestOp::Txn(TxnRequest::default())] {
+        let txn = TxnRequest { success: vec![first, put("s/b", text("plain"))], ..TxnRequest::default() };
+        assert_eq!(it.run(OTHER, Operation::Txn(txn)), Answer::Refused(Error::PermissionDenied));
+    }
+}
+
+#[test]
+fn the_right_to_read_a_prefix_is_no_right_to_declare_it() {
+    let mut it = Cluster::of_edition();
+    let rights = Rights { write: vec![text("t/")], ..Rights::full() };
+    it.decide(Action::Grant { client: id(THIEF), rights });
+    assert_eq!(it.offer(THIEF, signed(THIEF, terms(THIEF, "s/", 1))), Err(Error::PermissionDenied));
+}
+
+#[test]
+fn a_declaration_is_for_its_readers_for_auditors_and_for_clients_with_a_right_to_some_of_its_keys() {
+    let mut it = Cluster::of_edition();
+    let readers = [HONEST, OTHER].map(|client| Reader { keys: keys(client), sealed: Sealed([0; 80]) }).into();
+    let declaration = signed(HONEST, Terms { readers, ..terms(HONEST, "s/", 1) });
+    assert_eq!(it.offer(HONEST, declaration), Ok(EncryptionResponse::Done));
+    it.restrict(OTHER, "t/");
+    let fetch = EncryptionRequest::Fetch { prefix: text("s/") };
+    assert!(it.request(OTHER, fetch.clone()).is_ok(), "a reader");
+    assert!(it.request(ALICE, fetch.clone()).is_ok(), "an auditor");
+
+    for (read, write, is_allowed) in [("t/", "u/", false), ("s/inner/", "u/", true), ("t/", "s", true)] {
+        let rights = Rights { read: vec![text(read)], write: vec![text(write)], ..Rights::default() };
+        it.decide(Action::Grant { client: id(THIEF), rights });
+        assert_eq!(it.request(THIEF, fetch.clone()).is_ok(), is_allowed, "{read} and {write}");
+    }
+}
+
+#[test]
+fn a_revoked_client_counts_as_revoked_even_if_it_was_suspended_and_a_stranger_as_good() {
+    let mut it = Cluster::of_edition();
+    it.govern(ALICE, &SystemOperation::Suspend { client: id(THIEF) }).unwrap();
+    it.govern(BOB, &SystemOperation::Suspend { client: id(OTHER) }).unwrap();
+    it.decide(Action::Revoke { client: id(THIEF) });
+    let ask = EncryptionRequest::Standings { clients: [THIEF, OTHER, HONEST, ALICE, GUEST].map(id).into() };
+    let mut standings = vec![Standing::Revoked, Standing::Suspended, Standing::Good, Standing::Good, Standing::Good];
+    assert_eq!(it.request(HONEST, ask.clone()), Ok(EncryptionResponse::Standings(standings.clone())));
+
+    it.decide(Action::Resume { client: id(OTHER) });
+    standings[1] = Standing::Good;
+    assert_eq!(it.request(HONEST, ask), Ok(EncryptionResponse::Standings(standings)));
+}
+
+#[test]
+fn a_fingerprint_finds_no_revoked_client_and_nothing_for_a_client_without_rights() {
+    let mut it = Cluster::of_edition();
+    let find = EncryptionRequest::Find(keys(THIEF).fingerprint());
+    assert_eq!(it.request(HONEST, find.clone()), Ok(EncryptionResponse::Found(keys(THIEF))));
+    it.decide(Action::Grant { client: id(OTHER), rights: Rights::default() });
+    assert_eq!(it.request(OTHER, find.clone()), Err(Error::PermissionDenied));
+    it.decide(Action::Revoke { client: id(THIEF) });
+    assert_eq!(it.request(HONEST, find), Ok(EncryptionResponse::Absent));
+}
+
+#[test]
+fn five_declarations_or_searches_use_up_the_share_of_a_batch() {
+    let mut it = Cluster::of_edition();
+    let forged = EncryptionRequest::Declare { declaration: signed(OTHER, terms(THIEF, "s/", 1)), replaces: None };
+    let find = EncryptionRequest::Find(keys(HONEST).fingerprint());
+    for heavy in [forged, find] {
+        let mut operations = vec![Operation::from(heavy); 6];
+        operations.push(EncryptionRequest::Rules { known: None }.into());
+        operations.push(EncryptionRequest::Fetch { prefix: text("s/") }.into());
+        let answers = it.run_together(THIEF, &operations);
+        assert!(answers[..5].iter().all(|answer| matches!(answer, Answer::Encryption { .. })), "{answers:?}");
+        assert_eq!(answers[5..], [const { Answer::Refused(Error::Postponed) }; 3]);
+    }
+}
+
+#[test]
+fn a_declaration_or_a_search_that_is_not_ordered_is_postponed() {
+    let it = Cluster::of_edition();
+    let forged = EncryptionRequest::Declare { declaration: signed(OTHER, terms(THIEF, "s/", 1)), replaces: None };
+    for heavy in [forged, EncryptionRequest::Find(keys(HONEST).fingerprint())] {
+        let operation = Operation::from(heavy).to_bytes().into();
+        let answer =
+            it.service.read_by(id(THIEF), Seq::new(it.seq), &operation, &mut |store, space, context, bytes| {
+                Some(store.apply(space, context, bytes))
+            });
+        assert_eq!(Answer::parse(&answer.unwrap()), Ok(Answer::Refused(Error::Postponed)));
+    }
+}
+
+#[test]
+fn a_client_that_has_used_up_its_history_declares_nothing_and_still_learns_the_rules() {
+    let mut it = Cluster::of_edition();
+    let values = ["x", "y"].map(|letter| letter.repeat(10_000));
+    let written = values.iter().cycle().take(20).take_while(|value| it.put(OTHER, "key", value)).count();
+    assert!(written < 20);
+    assert_eq!(it.offer(OTHER, signed(OTHER, terms(OTHER, "s/", 1))), Err(Error::NoSpace));
+    assert_eq!(it.rules(), []);
+}
+
+#[test]
+fn an_undo_leaves_the_rule_that_an_heir_has_recovered_from_its_client() {
+    let mut it = Cluster::of_edition();
+    it.put(OTHER, "key", "value");
+    let before = it.revision();
+    it.declare(THIEF, "s/", 1);
+    it.recover("s/");
+    assert_eq!(it.undo(undo_of(id(THIEF), before)), []);
+    assert_eq!(it.states(), [RuleState::Open]);
+}
+
+#[test]
+fn an_undo_below_a_prefix_ends_all_rules_there_and_none_around_or_beside_it() {
+    let mut it = Cluster::of_edition();
+    it.put(OTHER, "key", "value");
+    let before = it.revision();
+    for prefix in ["a/", "a/inner/", "a/inner/most/", "b/"] {
+        it.declare(THIEF, prefix, 1);
+    }
+    it.undo(Undo { prefix: text("a/inner/"), ..undo_of(id(THIEF), before) });
+    assert_eq!(it.states(), [RuleState::Open, RuleState::Ended, RuleState::Ended, RuleState::Open]);
+}
+
+#[test]
+fn the_rule_for_the_longest_prefix_can_be_previewed_and_undone() {
+    let mut it = Cluster::of_edition();
+    it.put(OTHER, "key", "value");
+    let before = it.revision();
+    it.declare(THIEF, &"p".repeat(MAX_KEY_BYTES), 1);
+    assert_eq!(it.undo(undo_of(id(THIEF), before)).len(), 1);
+    assert_eq!(it.states(), [RuleState::Ended]);
 }

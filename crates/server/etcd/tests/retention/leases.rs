@@ -3,7 +3,7 @@
 use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, text};
 use crate::governed::id;
 use crate::joint::{ALICE, CLOCKS};
-use synod_etcd::{Answer, LeaseId, Operation, Seconds};
+use synod_etcd::{Answer, Error, LeaseId, Operation, Seconds};
 use synod_governance::audit::account_id;
 use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::descriptor::Edition;
@@ -84,5 +84,19 @@ fn a_suspension_prolongs_only_the_leases_that_its_client_was_granted_and_has_ren
         renewers.iter().for_each(|client| assert!(it.renew(*client, 7)));
         it.govern(ALICE, &SystemOperation::Suspend { client: id(THIEF) }).unwrap();
         assert_eq!(it.expire(7), expires, "granted to {grantee}, and renewed by {renewers:?}");
+    }
+}
+
+#[test]
+fn a_client_cannot_renew_the_lease_of_another_together_with_its_own() {
+    let mut it = Cluster::of_edition();
+    it.confine(THIEF, "own/");
+    it.grant(THIEF, 7);
+    it.grant(HONEST, 8);
+    assert!(it.put_with(HONEST, "lock", "", 8));
+    assert!(it.renew(THIEF, 7));
+    for leases in [[7, 8], [8, 7]] {
+        let renewal = Operation::LeaseRenew { ids: leases.map(LeaseId::new).into() };
+        assert_eq!(it.run(THIEF, renewal), Answer::Refused(Error::PermissionDenied), "{leases:?}");
     }
 }

@@ -24,6 +24,7 @@ mod memory;
 mod promises;
 mod protections;
 mod quiet;
+mod rivals;
 mod steps;
 mod undo;
 mod watches;

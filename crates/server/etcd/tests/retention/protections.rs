@@ -3,8 +3,10 @@
 use crate::cluster::{BUDGET, Cluster, HONEST, OTHER, RETENTION, THIEF, text, undo_of};
 use crate::governed::id;
 use crate::joint::{ALICE, BOB, CLOCKS};
+use synod_etcd::encryption::EncryptionRequest;
 use synod_etcd::history::{Effect, HistoryAnswer, HistoryRequest, Reach, Undo};
-use synod_etcd::{Answer, AuthRequest, Error, KeyRange, LeaseId, Operation, PutRequest, RangeRequest, Revision};
+use synod_etcd::{Answer, AuthRequest, Caller, Error, EventsRequest, KeyRange, LeaseId, Operation, PutRequest};
+use synod_etcd::{RangeRequest, Request, Revision};
 use synod_governance::{Action, Rights, SystemOperation};
 use synod_kernel::{Encode, Seq};
 use synod_state::StateMachine;
@@ -148,4 +150,27 @@ fn no_history_expires_while_an_undo_runs() {
     assert_eq!(it.timed().0.expired, before);
     it.pass(120);
     assert!(it.timed().0.expired > before && it.contents_at(0).unwrap().is_empty());
+}
+
+#[test]
+fn a_user_without_the_role_root_gets_neither_retained_events_nor_declarations() {
+    let mut it = Cluster::of_edition();
+    let requests = [
+        AuthRequest::UserAdd { name: "ann".into(), password: None },
+        AuthRequest::UserAdd { name: "root".into(), password: None },
+        AuthRequest::UserGrantRole { name: "root".into(), role: "root".into() },
+        AuthRequest::Enable,
+    ];
+    let operations = requests.map(|request| Operation::Auth(request).to_bytes().into()).into();
+    let action = Action::Execute { operations };
+    it.propose(ALICE, action.clone());
+    it.propose(BOB, action);
+    let events = Operation::RetainedEvents(EventsRequest { range: KeyRange::one("key"), ..Default::default() });
+    for operation in [events, EncryptionRequest::Fetch { prefix: text("s/") }.into()] {
+        for (name, is_denied) in [("ann", true), ("root", false)] {
+            let caller = Some(Caller::User { name: name.into(), login: None });
+            let answer = Answer::parse(&it.result(HONEST, &Request { caller, operation: operation.clone() })).unwrap();
+            assert_eq!(answer == Answer::Refused(Error::PermissionDenied), is_denied, "{name}: {operation:?}");
+        }
+    }
 }

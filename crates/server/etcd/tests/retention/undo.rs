@@ -4,8 +4,10 @@ use crate::budgets::change_something;
 use crate::cluster::{Cluster, HONEST, OTHER, THIEF, text, undo_of};
 use crate::governed::id;
 use synod_etcd::history::{Deed, Effect, HistoryAnswer, HistoryRequest, Place, Undo};
-use synod_etcd::{Answer, LeaseId, Operation, Position, PutRequest, Revision};
+use synod_etcd::{Answer, AuthRequest, AuthResponse, KeyRange, LeaseId, Operation, Permission, PermissionKind};
+use synod_etcd::{Position, PutRequest, Revision};
 use synod_governance::audit::{LeaseEnd, OPERATORS};
+use synod_governance::{Action, Rights};
 use synod_testkit::chooser::Seeded;
 
 fn attach(it: &mut Cluster, client: u8, key: &str, lease: i64) {
@@ -215,8 +217,6 @@ fn the_end_of_a_lease_hides_no_put_that_was_made_while_the_undo_was_at_its_key()
 
 #[test]
 fn a_role_that_an_undo_deletes_leaves_its_name_on_no_user() {
-    use synod_etcd::{AuthRequest, AuthResponse};
-    use synod_governance::{Action, Rights};
     let mut it = Cluster::of_edition();
     for client in [HONEST, THIEF] {
         it.decide(Action::Grant { client: id(client), rights: Rights { users: true, ..Rights::full() } });
@@ -232,4 +232,29 @@ fn a_role_that_an_undo_deletes_leaves_its_name_on_no_user() {
     assert_eq!(roles(&mut it), ["reader"]);
     it.undo(undo_of(id(THIEF), 1));
     assert_eq!(roles(&mut it), [""; 0]);
+}
+
+#[test]
+fn users_keep_the_role_root_and_a_role_that_an_undo_only_restores() {
+    let mut it = Cluster::of_edition();
+    for client in [HONEST, THIEF] {
+        it.decide(Action::Grant { client: id(client), rights: Rights { users: true, ..Rights::full() } });
+    }
+    it.put(HONEST, "key", "good");
+    let permission = Permission { kind: PermissionKind::Write, range: KeyRange::one("key") };
+    for (client, request) in [
+        (HONEST, AuthRequest::UserAdd { name: "ann".into(), password: None }),
+        (HONEST, AuthRequest::RoleAdd { role: "reader".into() }),
+        (THIEF, AuthRequest::RoleGrantPermission { role: "reader".into(), permission }),
+        (THIEF, AuthRequest::RoleAdd { role: "root".into() }),
+        (HONEST, AuthRequest::UserGrantRole { name: "ann".into(), role: "reader".into() }),
+        (HONEST, AuthRequest::UserGrantRole { name: "ann".into(), role: "root".into() }),
+    ] {
+        assert!(matches!(it.run(client, Operation::Auth(request)), Answer::Auth { .. }));
+    }
+    let reversals = ["delete-role:root", "restore-role:reader"].map(|subject| (Effect::Setting, text(subject)));
+    assert_eq!(it.undo(undo_of(id(THIEF), 1)), reversals);
+    let answer = it.run(HONEST, Operation::Auth(AuthRequest::UserGet { name: "ann".into() }));
+    let Answer::Auth { response: AuthResponse::Names(roles), .. } = answer else { panic!("{answer:?}") };
+    assert_eq!(roles, ["reader", "root"]);
 }
