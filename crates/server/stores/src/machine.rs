@@ -147,3 +147,6 @@ impl StateMachine for EtcdMachine {
         level::check_known(self.levels.of(space))
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,10 +2,11 @@
 
 use crate::governed::Governed;
 use crate::joint::{ALICE, CLOCKS, SHOP};
-use synod_governance::audit::{AuditAnswer, AuditQuestion, MAX_TICK_MS, TickReport};
+use synod_governance::audit::{AuditAnswer, AuditQuestion, MAX_TICK_MS, TickReport, date_in};
 use synod_governance::{Denial, SystemAnswer, SystemOperation};
-use synod_kernel::Epoch;
 use synod_kernel::descriptor::{Budget, Edition, Retention};
+use synod_kernel::{Encode, Epoch};
+use synod_state::Space;
 
 const DAY: u64 = 24 * 3600;
 const LIAR: u8 = CLOCKS[3];
@@ -136,4 +137,29 @@ fn a_busy_log_gets_a_seal_an_hour_and_a_limited_number_for_witnesses() {
         }
         assert!(it.seals().abs_diff(expected) <= 1, "{} seals", it.seals());
     }
+}
+
+#[test]
+fn the_agreed_date_never_goes_back_and_the_last_report_of_a_tick_does_not_decide_it() {
+    let mut it = Governed::retaining_for(DAY).with_edition();
+    for (date_ms, latest_ms) in [(2000, 2000), (1000, 2000), (3000, 3000)] {
+        for (clock, date_ms) in [(CLOCKS[0], date_ms), (CLOCKS[1], date_ms), (LIAR, u64::MAX)] {
+            let report = it.tick_report(60_000, date_ms);
+            it.answer(clock, &SystemOperation::Tick(report));
+        }
+        assert_eq!(it.service.audit_log().latest_date_ms(), Some(latest_ms));
+    }
+}
+
+#[test]
+fn a_state_shows_its_last_agreed_date_and_no_entry_of_the_service_passes_for_one() {
+    let mut it = Governed::retaining_for(DAY).with_edition();
+    it.send(SHOP, b"add");
+    it.tick(60_000, 1000);
+    it.tick(60_000, 2000);
+    let mut map = it.service.seal().to_map();
+    for first_byte in 0..=u8::MAX {
+        Space::new(&mut map).set(&[first_byte], &u64::MAX.to_bytes());
+    }
+    assert_eq!(map.iter().filter_map(|(key, value)| date_in(key, value)).max(), Some(2000));
 }

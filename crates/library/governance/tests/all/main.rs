@@ -5,6 +5,7 @@ extern crate alloc;
 
 mod audit;
 mod clock;
+mod defects;
 mod edition;
 mod erasure;
 #[path = "../../../state/src/fixture.rs"]

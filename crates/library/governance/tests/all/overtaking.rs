@@ -115,3 +115,33 @@ fn an_operator_has_room_for_512_short_proposals_beside_16_long_ones() {
         it.open(CAROL, to_give(Rights::full()));
     }
 }
+
+#[test]
+fn a_decision_ends_all_of_its_rivals() {
+    let mut it = of(Edition::NEWEST);
+    let reader = Rights { write: Vec::new(), ..Rights::full() };
+    for rights in [Rights::full(), reader] {
+        it.open(CAROL, to_give(rights));
+    }
+    it.decide(to_give(Rights::default()));
+    assert_eq!(it.service.system_tables().proposals().count(), 0);
+}
+
+#[test]
+fn a_registry_sets_rights_where_there_is_no_retention_or_one_operator_has_decided_alone() {
+    let mut without_retention = Governed::joint().with_edition();
+    without_retention.decide(to_give(Rights::default()));
+
+    let mut alone = of(Edition::NEWEST);
+    alone.change(|draft| draft.descriptor.governance.as_mut().unwrap().faulty_operators = 0);
+    assert_eq!(alone.propose(DAVE, to_give(Rights::default())), SystemAnswer::Done);
+
+    for (number, mut it) in [without_retention, alone].into_iter().enumerate() {
+        it.change(|draft| {
+            let governance = draft.descriptor.governance.as_mut().unwrap();
+            governance.faulty_operators = 1;
+            governance.rules.as_mut().unwrap().registry = Some(Registry { grants: vec![grant(SHOP)] });
+        });
+        assert!(it.may_write(SHOP), "cluster {number}");
+    }
+}

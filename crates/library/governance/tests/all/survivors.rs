@@ -226,3 +226,13 @@ fn proposals_suspensions_and_an_announced_change_end_with_a_restore() {
     old.announce(&old.successor(1, |_| ())).unwrap();
     assert!(!inherited(&old, Rights::full()).has_foreign_record);
 }
+
+#[test]
+fn a_restore_does_not_keep_a_client_that_a_plan_has_listed_under_the_name_of_another() {
+    let mut it = Governed::new(Some(governance()));
+    it.register_alone(ADMINISTRATOR, "backdoor", GUEST, Rights::full());
+    let backed_up = it.registration_of(GUEST).unwrap();
+    let first = it.cluster.clone();
+    it.change(|draft| dismiss(draft, vec![grant(GUEST)]));
+    assert_eq!(rights_after(&backed_up, &[first.contents(), it.cluster.contents()]), None);
+}

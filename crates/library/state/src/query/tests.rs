@@ -166,3 +166,15 @@ fn digests_are_the_same_beside_any_other_answer() {
         }
     }
 }
+
+#[test]
+fn a_reading_agrees_only_once_a_strong_quorum_has_answered_and_enough_of_it_alike() {
+    let agrees = |told: &[(u16, u64, &'static str)]| {
+        let mut reading = Reading::new(MEMBERS, 1, None);
+        hear(&mut reading, told);
+        reading.agrees()
+    };
+    assert!(!agrees(&[(0, 5, "a"), (1, 5, "a")]));
+    assert!(!agrees(&[(0, 5, "a"), (1, 5, "b"), (2, 5, "c")]));
+    assert!(agrees(&[(0, 5, "a"), (1, 5, "b"), (2, 5, "a")]));
+}

@@ -63,3 +63,24 @@ fn limits_are_inclusive_and_refusals_change_nothing() {
     assert_eq!(space.remove(&longest).unwrap().len(), MAX_VALUE_BYTES);
     assert_eq!(map.root(), empty);
 }
+
+#[test]
+fn growth_is_what_the_entries_have_gained_without_failed_attempts() {
+    let mut map = MerkleMap::new();
+    let mut space = Space::new(&mut map);
+    space.set(b"key", b"");
+    let empty_entry = space.growth();
+    assert_eq!(empty_entry, (ENTRY_BYTES + map_key(b"key").len()) as i64);
+    space.set(b"key", &[0; 100]);
+    space.set(b"key", &[0; 10]);
+    assert_eq!(space.growth(), empty_entry + 10);
+
+    let failed = space.attempt(|space| {
+        space.remove(b"key");
+        Err("it has failed")
+    });
+    assert!(failed.is_err());
+    assert_eq!(space.growth(), empty_entry + 10);
+    space.remove_range(&[], None);
+    assert_eq!(space.growth(), 0);
+}
