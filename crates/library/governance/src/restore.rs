@@ -1,5 +1,6 @@
 //! What a new cluster inherits from the records in a backup.
 
+use super::survivors::keeps_voted_rights;
 use super::table::{self, CLIENTS, NAMES, TAKEN, VERSION};
 use super::{Registration, Rights, SystemTables, clients, registry};
 use crate::SYSTEM;
@@ -7,7 +8,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use synod_kernel::descriptor::{Cluster, Descriptor, MAX_TEXT_BYTES};
+use synod_kernel::descriptor::{Cluster, Descriptor, MAX_PREFIXES, MAX_TEXT_BYTES};
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Encode};
 use synod_map::{MerkleMap, Snapshot};
@@ -32,7 +33,8 @@ pub fn rights_after(client: &Registration, descriptors: &[&Descriptor]) -> Optio
         let grant = after.grants().iter().find(|grant| grant.client == entry);
         let is_administrator = after.administrators().contains(&client.client);
         if let Some(grant) = grant {
-            rights = grant.rights.clone();
+            // Where votes outlast a switch, the registry may be older than the backup as well as newer.
+            rights = if keeps_voted_rights(before) { within(&grant.rights, &rights) } else { grant.rights.clone() };
         } else if after.registry().is_none() {
             // Without a registry, only the clients go that leave the descriptor itself.
             if before.clients.contains(&entry) && !after.clients.contains(&entry) {
@@ -46,6 +48,27 @@ pub fn rights_after(client: &Registration, descriptors: &[&Descriptor]) -> Optio
         }
     }
     Some(rights)
+}
+
+/// The rights in `listed` without all that `known` does not allow. The budget and the account are those of `listed`.
+fn within(listed: &Rights, known: &Rights) -> Rights {
+    Rights {
+        read: common_prefixes([&listed.read, &known.read]),
+        write: common_prefixes([&listed.write, &known.write]),
+        administer: listed.administer && known.administer,
+        users: listed.users && known.users,
+        snapshots: listed.snapshots && known.snapshots,
+        logins: listed.logins && known.logins,
+        ..listed.clone()
+    }
+}
+
+/// Prefixes for the keys that both lists cover, as far as one client can have that many.
+fn common_prefixes([one, other]: [&[Bytes]; 2]) -> Vec<Bytes> {
+    let covers = |list: &[Bytes], prefix: &Bytes| list.iter().any(|outer| prefix.starts_with(outer));
+    let of_one = one.iter().filter(|prefix| covers(other, prefix));
+    let of_other = other.iter().filter(|prefix| covers(one, prefix) && !one.contains(prefix));
+    of_one.chain(of_other).take(MAX_PREFIXES).cloned().collect()
 }
 
 /// The first state of a new cluster that is restored from a state of `cluster`. The part of the service is the same.

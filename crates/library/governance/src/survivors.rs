@@ -9,7 +9,7 @@ use super::{Authority, Registration, Rights, clients, registry, suspension};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use synod_kernel::descriptor::{Descriptor, Grant};
-use synod_kernel::rulebook::Overtaking;
+use synod_kernel::rulebook::{Overtaking, Rulebook};
 use synod_kernel::{ClientId, Encode};
 use synod_map::MerkleMap;
 
@@ -74,19 +74,18 @@ impl Authority {
         if grant.client != old.entry() {
             return None;
         }
-        let rights = if self.keeps_voted_rights() { &old.rights } else { &grant.rights };
+        let rights = if keeps_voted_rights(self.cluster.contents()) { &old.rights } else { &grant.rights };
         Some(Registration { rights: rights.clone(), by: None, ..old.clone() })
     }
+}
 
-    /// Whether a registry only says who stays. It lists the rights that the clients had when the change was proposed,
-    /// so it would take back any vote since. A change that begins a retention, or that ends the power of one operator
-    /// to decide alone, has to set rights.
-    fn keeps_voted_rights(&self) -> bool {
-        let descriptor = self.cluster.contents();
-        match self.rules.overtaking {
-            Overtaking::Ends => descriptor.retention().is_some() && descriptor.votes_needed() > 1,
-            Overtaking::Legacy => false,
-        }
+/// Whether the registry of a successor to this descriptor only says who stays. It lists the rights that the clients had
+/// when the change was proposed, so it would take back any vote since. A change that begins a retention, or that ends
+/// the power of one operator to decide alone, has to set rights.
+pub(crate) fn keeps_voted_rights(descriptor: &Descriptor) -> bool {
+    match Rulebook::of(descriptor).overtaking {
+        Overtaking::Ends => descriptor.retention().is_some() && descriptor.votes_needed() > 1,
+        Overtaking::Legacy => false,
     }
 }
 

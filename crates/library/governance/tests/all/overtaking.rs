@@ -2,9 +2,9 @@
 
 use crate::governed::{Governed, id, secret};
 use crate::joint::{CAROL, DAVE, SHOP, grant};
-use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer};
+use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer, rights_after};
 use synod_kernel::change::Possession;
-use synod_kernel::descriptor::{Edition, Registry};
+use synod_kernel::descriptor::{Edition, Grant, Registry};
 
 fn of(edition: Edition) -> Governed {
     let mut it = Governed::retaining_for(600);
@@ -95,6 +95,31 @@ fn the_registry_of_a_change_does_not_give_back_what_a_later_vote_has_taken() {
         it.decide(to_give(Rights::default()));
         it.change_rules(|rules| rules.registry = Some(Registry { grants: vec![grant(SHOP)] }));
         assert_eq!(it.may_write(SHOP), is_taken_back, "{edition}");
+    }
+}
+
+#[test]
+fn a_restore_gives_only_the_rights_that_both_the_backup_and_a_later_registry_have() {
+    let reader = |prefixes: &[&'static str]| Rights {
+        read: prefixes.iter().map(|prefix| (*prefix).into()).collect(),
+        ..Rights::default()
+    };
+    let all = Rights { users: true, snapshots: true, logins: true, ..Rights::full() };
+    let cases = [
+        // A vote has taken rights away after the change was proposed, and before the backup.
+        (reader(&["a"]), all.clone(), reader(&["a"])),
+        // A vote has taken them away after the backup, and before the change was proposed.
+        (all, reader(&["a"]), reader(&["a"])),
+        (reader(&["a", "b/1", "c"]), reader(&["a/1", "b", "d"]), reader(&["a/1", "b/1"])),
+    ];
+    for (in_backup, in_registry, restored) in cases {
+        let mut it = of(Edition::NEWEST);
+        it.decide(to_give(in_backup));
+        let backed_up = it.registration_of(SHOP).unwrap();
+        let before = it.cluster.clone();
+        let grants = vec![Grant { rights: in_registry, ..grant(SHOP) }];
+        it.change_rules(|rules| rules.registry = Some(Registry { grants }));
+        assert_eq!(rights_after(&backed_up, &[before.contents(), it.cluster.contents()]), Some(restored));
     }
 }
 

@@ -15,7 +15,7 @@ impl Governed {
         self.govern(sender, &SystemOperation::Register { name, keys, rights }).unwrap();
     }
 
-    fn registration_of(&self, number: u8) -> Option<Registration> {
+    pub(crate) fn registration_of(&self, number: u8) -> Option<Registration> {
         let all = clients(&self.cluster, self.service.seal().map());
         all.into_iter().find(|it| it.client == id(number))
     }
