@@ -54,12 +54,15 @@ fn read_bytes(file: &mut File, path: &Path, what: &'static str, maximum: u64) ->
     if bytes > maximum {
         return Err(FileError::new(path, FileProblem::TooLarge { bytes, maximum }));
     }
-    // Some file systems report a length of 0 for files whose length is not known before they are read.
-    let bytes = if bytes == 0 { maximum } else { bytes };
+    // Pipes and some files report a length of 0. One byte beyond the maximum shows that they are too long.
+    let bytes = if bytes == 0 { maximum + 1 } else { bytes };
     // The content may be a secret. So it is erased when dropped, and never reallocated, which would leave a copy in
     // memory.
     let mut content = Zeroizing::new(Vec::with_capacity(usize::try_from(bytes).unwrap_or_default()));
-    file.take(bytes).read_to_end(&mut content).map_err(fail)?;
+    let read = file.take(bytes).read_to_end(&mut content).map_err(fail)? as u64;
+    if read > maximum {
+        return Err(FileError::new(path, FileProblem::TooLarge { bytes: read, maximum }));
+    }
     Ok(content)
 }
 

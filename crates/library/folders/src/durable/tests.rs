@@ -1,7 +1,8 @@
-//! What a crash has left of a write neither stops the next write nor outlasts it.
+//! What a crash has left of a write neither stops the next write nor outlasts it, and no read is cut off.
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use std::io::Write;
 
 #[test]
 fn a_write_takes_the_place_of_the_unfinished_file_that_a_crash_has_left() {
@@ -32,4 +33,16 @@ fn a_write_leaves_the_unfinished_files_of_other_names_alone() {
     }
     write_new(&folder.path().join("replica.key"), 0o600, "new").unwrap();
     assert!(others.iter().all(|other| other.exists()));
+}
+
+#[test]
+fn a_pipe_with_more_than_the_maximum_is_refused_and_not_cut_off() {
+    let read = |text: &str| {
+        let (reader, mut writer) = std::io::pipe().unwrap();
+        writer.write_all(text.as_bytes()).unwrap();
+        drop(writer);
+        read_secret(&mut File::from(std::os::fd::OwnedFd::from(reader)), Path::new("-"), "the share", 5)
+    };
+    assert_eq!(*read("12345").unwrap(), "12345");
+    assert!(read("123456").is_err());
 }
