@@ -122,6 +122,10 @@ impl Verifier {
 
     /// The answer that a receipt proves for one of this verifier's requests, which was sent at `before`.
     pub fn verify(&mut self, request: &[u8], before: Progress, receipt: Vec<u8>) -> Result<Verified, Error> {
+        // This answer may have been on its way when another one showed the loss.
+        if self.is_behind {
+            return Err(self.fallen_behind());
+        }
         let proved = self.prove(before, receipt)?;
         if proved.chain().epoch() > self.chain.epoch() {
             self.chain = proved.chain().clone();

@@ -37,6 +37,18 @@ fn an_earlier_batch_shows_a_loss_in_the_receipt_of_a_counter_and_none_in_that_of
 }
 
 #[test]
+fn an_answer_that_was_on_its_way_when_a_loss_was_noticed_is_refused() {
+    let mut verifier = verifier();
+    let counter = verifier.counter([1; 32], &[0; 16]);
+    let before = verifier.progress().unwrap();
+    assert!(matches!(verdict(&mut verifier, &counter, 6, &[0, 3]), Err(Error::Behind(_))));
+
+    let cluster = first_epoch();
+    let receipt = cluster.prove(&[cluster.executed(20, &[(counter.clone(), vec![0, 3])])]);
+    assert!(matches!(verifier.verify(&counter, before, receipt), Err(Error::Behind(_))));
+}
+
+#[test]
 fn no_earlier_receipt_fits_a_question_for_a_counter() {
     let verifier = verifier();
     assert_ne!(verifier.counter([1; 32], &[0; 16]), verifier.counter([1; 32], &[1; 16]));
