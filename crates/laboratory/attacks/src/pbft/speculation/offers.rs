@@ -125,8 +125,12 @@ impl Adversary<Replica> for SplitOffers {
                 Effect::Send { to, message: Message::Hint(Hint::Offer { view, seq, batch }) } => {
                     self.split(byzantine, (view, seq), &batch, choose);
                     for to in receivers(byzantine, at, to) {
-                        let batch = self.other((view, seq), to).unwrap_or(&batch).clone();
-                        hint(to, Hint::Offer { view, seq, batch }, out);
+                        let other = self.other((view, seq), to);
+                        hint(to, Hint::Offer { view, seq, batch: other.unwrap_or(&batch).clone() }, out);
+                        // A replica that gets both batches has to keep to the one that it has accepted.
+                        if other.is_some() && choose.choose("offers both", 4) == 3 {
+                            hint(to, Hint::Offer { view, seq, batch: batch.clone() }, out);
+                        }
                     }
                 }
                 Effect::Send { to, message: Message::Hint(Hint::Round { vote, round }) } => {
