@@ -396,3 +396,22 @@ fn a_reader_of_a_cluster_that_was_put_back_to_copies_is_told_that_the_owner_has_
     site.run(&trust);
     site.run("kv --dir client-2 put shop/hat blue");
 }
+
+#[test]
+fn a_rotation_shuts_out_the_named_and_the_suspended_readers_and_no_other() {
+    let (site, _) = develop_with("--clients 4 --window 16", |_| ());
+    let [named, suspended, staying] = ["client-2", "client-3", "client-4"].map(|folder| fingerprint(&site, folder));
+    let readers = format!("--reader {named} --reader {suspended} --reader {staying}");
+    site.run(&format!("keyring add shop/ --without-shares {readers} --dir client --timeout 1m"));
+    site.run("client suspend client-3 --dir alice");
+    for unfit in [&suspended, &fingerprint(&site, "replica-0/client")] {
+        let refusal = flowed(&site.ends_with(1, &format!("keyring admit {unfit} --prefix shop/ --dir client")));
+        assert!(refusal.contains(&format!("the client {unfit} is ")), "{refusal}");
+    }
+
+    // A mistyped fingerprint may leave a thief among the readers, so the command fails after the rotation.
+    let mistyped = named.replace(|digit: char| digit.is_ascii_hexdigit(), "0");
+    site.ends_with(1, &format!("keyring rotate --without {named} --without {mistyped} --dir client"));
+    let shown = site.run("keyring show --json --dir client");
+    assert_eq!([named, suspended, staying].map(|reader| shown.contains(&reader)), [false, false, true]);
+}

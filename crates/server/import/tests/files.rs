@@ -160,6 +160,8 @@ fn a_compaction_or_a_bump_may_be_all_that_is_left_of_the_revision() {
 #[test]
 fn alarms_are_named_and_a_newer_format_is_refused() {
     assert_eq!(read(&with_entry(("alarm", &[8, 5, 16, 1], b""))).unwrap().alarms, ["NOSPACE"].into());
+    // `snapshot import` knows a possible loss by this name.
+    assert_eq!(read(&with_entry(("alarm", &[8, 5, 16, 2], b""))).unwrap().alarms, ["CORRUPT"].into());
     for newer in ["3.8.0", "3.70.0", "4.7.0"] {
         assert!(matches!(read(&with_entry(("meta", b"storageVersion", newer.as_bytes()))), Err(FileError::Newer)));
     }

@@ -49,3 +49,28 @@ fn only_a_client_that_writes_needs_disk() {
     assert_eq!(effect(Some(reader), Some(writer(""))).added_disk_bytes(), added);
     assert_eq!(effect(Some(writer("/a")), Some(writer(""))).added_disk_bytes(), 0);
 }
+
+#[test]
+fn every_right_and_a_lower_live_budget_count_as_a_loss_by_themselves() {
+    let all = Rights {
+        read: vec!["a/".into(), "b/".into()],
+        write: vec!["c/".into()],
+        administer: false,
+        users: true,
+        snapshots: true,
+        logins: true,
+        budget: Some(USUAL),
+        account: Some("shop".to_owned()),
+    };
+    for after in [
+        Rights { read: vec!["a/".into()], ..all.clone() },
+        Rights { write: Vec::new(), ..all.clone() },
+        Rights { users: false, ..all.clone() },
+        Rights { snapshots: false, ..all.clone() },
+        Rights { logins: false, ..all.clone() },
+        Rights { account: Some("till".to_owned()), ..all.clone() },
+        Rights { budget: Some(Budget { live_bytes: 1 << 20, ..USUAL }), ..all.clone() },
+    ] {
+        assert_eq!(effect(Some(all.clone()), Some(after.clone())).lost().len(), 1, "{after:?}");
+    }
+}
