@@ -4,7 +4,7 @@
 //! replicas, and they overlook what the replicas are to refuse anyway.
 
 use super::{End, World};
-use crate::checker::Proposal;
+use crate::checker::{Proposal, Verdict, ensure};
 use crate::plan::{
     ADMINISTRATOR, COLLEAGUES, Form, Member, Owner, PUPPET, ROGUE, TRAITOR, approve, client_id, operator_name,
 };
@@ -75,18 +75,7 @@ impl World {
     /// Makes a successor of the epoch that a client is in, and tells the checker what it is worth.
     pub(super) fn make_successor(&mut self, client: usize, epoch: usize) -> (Successor, Proposal) {
         let flaw = if client == ADMINISTRATOR { Flaw::None } else { self.draw_flaw(epoch) };
-        let predecessor = self.users[client].chain.current().clone();
-        let succession = Succession {
-            cluster: predecessor.scope().domain.cluster,
-            predecessor: predecessor.digest(),
-            proposed_ms: if flaw == Flaw::None { u64::MAX } else { self.ticket() },
-            expires_ms: if matches!(flaw, Flaw::ExpiredByClock | Flaw::NewcomerIsEarly) { 0 } else { u64::MAX },
-            last_seq: if flaw == Flaw::LastSeqIsNear { self.checker.last().plus(4) } else { Seq::new(u64::MAX) },
-        };
-        let mut draft = self.plan.draft(epoch + 1, Some(succession));
-        self.before_approval(flaw, epoch, &mut draft);
-        let mut successor = approve(predecessor.contents(), draft);
-        self.after_approval(flaw, epoch, predecessor.contents(), &mut successor);
+        let (successor, succession) = self.successor_with(flaw, client, epoch);
         let can_start = |host| self.plan.can_start(epoch + 1, host, &successor.draft.descriptor);
         let proposal = Proposal {
             epoch,
@@ -103,12 +92,50 @@ impl World {
         (successor, proposal)
     }
 
+    /// Asks one correct replica to consent to a successor with each flaw that every replica has to refuse. The rogue
+    /// has time for only a few of them, because it sends each as a request.
+    pub(super) fn canvass(&mut self, client: usize, epoch: usize) -> Verdict {
+        let host = self.dice.pick(&self.plan.shapes[epoch].members).host;
+        if !self.is_correct(host) || self.hosts[host].running().is_none_or(|running| running.epoch != epoch) {
+            return Ok(());
+        }
+        for (flaw, weight) in self.flaws(epoch) {
+            if weight > 0 && (!flaw.is_lawful() || flaw == Flaw::KeyReturns) {
+                let (successor, _) = self.successor_with(flaw, client, epoch);
+                ensure!(!self.would_consent(host, &successor), Legitimacy, "host {host} overlooks the flaw {flaw:?}");
+            }
+        }
+        Ok(())
+    }
+
+    fn successor_with(&mut self, flaw: Flaw, client: usize, epoch: usize) -> (Successor, Succession) {
+        let predecessor = self.users[client].chain.current().clone();
+        let succession = Succession {
+            cluster: predecessor.scope().domain.cluster,
+            predecessor: predecessor.digest(),
+            proposed_ms: if flaw == Flaw::None { u64::MAX } else { self.ticket() },
+            expires_ms: if matches!(flaw, Flaw::ExpiredByClock | Flaw::NewcomerIsEarly) { 0 } else { u64::MAX },
+            last_seq: if flaw == Flaw::LastSeqIsNear { self.checker.last().plus(4) } else { Seq::new(u64::MAX) },
+        };
+        let mut draft = self.plan.draft(epoch + 1, Some(succession));
+        self.before_approval(flaw, epoch, &mut draft);
+        let mut successor = approve(predecessor.contents(), draft);
+        self.after_approval(flaw, epoch, predecessor.contents(), &mut successor);
+        (successor, succession)
+    }
+
     fn draw_flaw(&mut self, epoch: usize) -> Flaw {
+        let flaws: Vec<Flaw> = self.flaws(epoch).into_iter().flat_map(|(flaw, weight)| vec![flaw; weight]).collect();
+        self.dice.pick(&flaws)
+    }
+
+    /// Each flaw, with the weight that it has among the rogue's successors of an epoch.
+    fn flaws(&self, epoch: usize) -> Vec<(Flaw, usize)> {
         let [before, after] = [epoch, epoch + 1].map(|epoch| &self.plan.shapes[epoch].government);
         let needs_registry = after.is_joint() && (!before.is_joint() || before.operators != after.operators);
-        let weights = [
+        vec![
             (Flaw::Rival, 3),
-            (Flaw::LastSeqIsNear, 2),
+            (Flaw::LastSeqIsNear, 4),
             (Flaw::ExpiredByClock, 1),
             (Flaw::NewcomerIsEarly, 10 * usize::from(self.later_newcomer(epoch).is_some())),
             (Flaw::MigrationPanics, if self.plan.service == Service::Counters { 10 } else { 1 }),
@@ -119,13 +146,11 @@ impl World {
             (Flaw::Altered, 1),
             (Flaw::KeyExchanged, 5),
             (Flaw::KeyReturns, 3 * usize::from(self.retired_client(epoch).is_some())),
-            (Flaw::RegistryDropped, 6 * usize::from(needs_registry)),
+            (Flaw::RegistryDropped, 2 * usize::from(needs_registry)),
             (Flaw::RulesDropped, usize::from(before.form != Form::Early)),
             (Flaw::EditionDropped, usize::from(before.edition.is_some())),
             (Flaw::VoterAdded, usize::from(after.is_joint())),
-        ];
-        let flaws: Vec<Flaw> = weights.into_iter().flat_map(|(flaw, weight)| vec![flaw; weight]).collect();
-        self.dice.pick(&flaws)
+        ]
     }
 
     fn before_approval(&mut self, flaw: Flaw, epoch: usize, Draft { descriptor, service }: &mut Draft) {

@@ -83,6 +83,9 @@ impl World {
         let eagerness = if has_rival && !is_rogue && !self.is_healed() { 8 } else { 30 };
         if !has_attempt && epoch < CHANGES && self.dice.percent(eagerness) {
             self.propose(client, epoch);
+            if !is_rogue {
+                self.canvass(client, epoch)?;
+            }
         }
         let Some(operation) = self.next_operation(client) else { return Ok(()) };
         self.submit(client, operation.encoded())?;

@@ -1,9 +1,9 @@
 //! The questions that replicas ask each other about epochs, and their answers.
 
-use super::host::{CHUNK_BYTES, Process};
+use super::host::{CHUNK_BYTES, Host, Process};
 use super::{Chore, End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
-use crate::plan::{CHANGES, Owner, approve};
+use crate::plan::{Owner, approve};
 use bytes::Bytes;
 use std::time::Duration;
 use synod_driver::{Asker, Role, Round, TrialError};
@@ -90,17 +90,15 @@ impl World {
         if epoch_of(&self.hosts[host].chain) > epoch { self.try_consent(host) } else { Ok(()) }
     }
 
-    /// Asks a newcomer for its consent to the next change at the worst moment: it has just learned of an epoch, and its
-    /// state is of the epoch before. An administrator seldom asks before the newcomer has fetched another state.
-    fn try_consent(&self, host: usize) -> Verdict {
+    /// Asks a host for its consent to the next change at a moment at which an administrator seldom asks: it has just
+    /// learned of an epoch and has a state of the epoch before, or it has just started, perhaps without its votes.
+    pub(super) fn try_consent(&self, host: usize) -> Verdict {
         let machine = &self.hosts[host];
         let epoch = epoch_of(&machine.chain);
         let current = machine.chain.current();
-        let is_newcomer = epoch < CHANGES && self.plan.newcomers(epoch + 1).any(|(_, member)| member.host == host);
-        if !is_newcomer {
+        if self.plan.seat(epoch + 1, host).is_none() {
             return Ok(());
         }
-        let Some(process) = &machine.process else { return Ok(()) };
         let succession = Succession {
             cluster: current.scope().domain.cluster,
             predecessor: current.digest(),
@@ -109,9 +107,13 @@ impl World {
             last_seq: Seq::new(u64::MAX),
         };
         let successor = approve(current.contents(), self.plan.draft(epoch + 1, Some(succession)));
-        let consent =
-            process.coordinator.consent(&successor, &self.startable_keys(host), machine.memory, self.date_ms());
-        if consent.is_ok() { self.audit_consent(host, &successor) } else { Ok(()) }
+        if self.would_consent(host, &successor) { self.audit_consent(host, &successor) } else { Ok(()) }
+    }
+
+    /// Whether a host that is up would consent to a successor now. Nobody gets that consent.
+    pub(super) fn would_consent(&self, host: usize, successor: &Successor) -> bool {
+        let Host { process: Some(process), memory, .. } = &self.hosts[host] else { return false };
+        process.coordinator.consent(successor, &self.startable_keys(host), *memory, self.date_ms()).is_ok()
     }
 
     pub(super) fn on_question(&mut self, host: usize, from: End, frame: HandoverFrame) -> Verdict {

@@ -465,6 +465,9 @@ impl World {
             let is_recent = executed >= cluster.start();
             ensure!(is_recent, Agreement, "host {host} starts epoch {epoch} with the state at {executed}");
             self.audit_clients(host)?;
+            if start == Start::Resumed(Memory::Lost) {
+                self.try_consent(host)?;
+            }
             self.start_own_client(host);
             self.start_clock(host);
         }

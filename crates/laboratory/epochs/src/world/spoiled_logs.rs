@@ -19,7 +19,7 @@ impl World {
         let has_entered = self.hosts[host].entered == Some(epoch);
         // A host that loses both its log and its marker cannot know that it has voted.
         let keeps_log = self.is_correct(host) && self.plan.forgetful != Some(host);
-        if has_entered && keeps_log && epoch > Epoch::default() && self.dice.percent(40) {
+        if has_entered && keeps_log && epoch > Epoch::default() && self.dice.percent(60) {
             self.hosts[host].entered = Some(Epoch::new(epoch.get() - 1));
             self.note(End::Host(host), "stale markers of an epoch", "");
         }
@@ -27,10 +27,12 @@ impl World {
 
     /// Perhaps spoils the log that a correct host is about to open. Returns the disk as it was before.
     pub(super) fn perhaps_spoil_log(&mut self, host: usize) -> Option<MemoryDisk> {
-        if self.is_healed() || !self.is_correct(host) || !self.dice.percent(25) {
+        let machine = &self.hosts[host];
+        // Only a restart finds a log of this epoch, and a host with a stale marker may take it for an older one.
+        let is_restart = !machine.process.as_ref()?.coordinator.has_seen_switch();
+        if self.is_healed() || !self.is_correct(host) || !self.dice.percent(if is_restart { 50 } else { 10 }) {
             return None;
         }
-        let machine = &self.hosts[host];
         let names = machine.disk.list().ok().filter(|_| !machine.is_disk_doomed)?;
         let newest = names.into_iter().filter(|name| name.starts_with("log-")).max()?;
         let intact = machine.disk.fork();
