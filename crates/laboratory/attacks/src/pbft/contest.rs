@@ -1,9 +1,9 @@
 //! Keeps the same sequence numbers open for several views, for as long as the adversary controls the network.
 //!
 //! The rules of a new view differ only where certificates and acceptances of different views meet at one number. That
-//! hardly happens by chance, because the first view that agrees on something ends the contest. So here the votes on a new
-//! batch reach at most one honest replica, and no other gets a certificate. In each view, one honest replica or all of
-//! them may also hear nothing of the primary, and the view-change message of one is left out.
+//! hardly happens by chance, because the first view that agrees on something ends the contest. So here the votes on a
+//! new batch reach at most one honest replica, and no other gets a certificate. In each view, one honest replica or all
+//! of them may also hear nothing of the primary, and the view-change message of one is left out.
 
 use super::forge::subject;
 use crate::strings::victim;

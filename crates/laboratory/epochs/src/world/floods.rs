@@ -24,7 +24,10 @@ impl World {
         self.after(pause, Event::Flood);
         let liar = self.dice.pick(&self.plan.liars);
         let host = self.dice.below(self.hosts.len());
-        let Some(running) = self.hosts[host].running().filter(|_| self.is_correct(host)) else { return Ok(()) };
+        if !self.is_correct(host) {
+            return Ok(());
+        }
+        let Some(running) = self.hosts[host].running() else { return Ok(()) };
         let Some((_, member)) = self.plan.seat(running.epoch, liar) else { return Ok(()) };
         self.flood(host, member)
     }

@@ -33,7 +33,10 @@ impl World {
         if self.is_healed() || !self.is_correct(host) || !self.dice.percent(if is_restart { 50 } else { 10 }) {
             return None;
         }
-        let names = machine.disk.list().ok().filter(|_| !machine.is_disk_doomed)?;
+        if machine.is_disk_doomed {
+            return None;
+        }
+        let names = machine.disk.list().ok()?;
         let newest = names.into_iter().filter(|name| name.starts_with("log-")).max()?;
         let intact = machine.disk.fork();
         let how = match self.dice.below(3) {
