@@ -93,13 +93,13 @@ fn a_change_brings_back_no_right_of_any_client_that_a_later_vote_has_taken() {
     after.governance.as_mut().unwrap().rules.as_mut().unwrap().registry = Some(Registry { grants: grants.into() });
     later_votes::check([&before, &after], Some(&clients(all.clone()))).unwrap();
 
-    for now in [
+    for present in [
         Rights { users: false, ..all.clone() },
         Rights { snapshots: false, ..all.clone() },
         Rights { logins: false, ..all.clone() },
         Rights { budget: Some(Budget { live_bytes: 1 << 20, history_bytes: 1 << 20 }), ..all.clone() },
     ] {
-        assert_refused(later_votes::check([&before, &after], Some(&clients(now))), "changed the rights of till");
+        assert_refused(later_votes::check([&before, &after], Some(&clients(present))), "changed the rights of till");
     }
 }
 

@@ -45,7 +45,7 @@ fn an_administrator_that_the_file_omits_loses_all_rights_but_its_vote() {
 fn any_right_that_the_file_lacks_is_taken_away() {
     let goal = file(&client("shop", "write = ['shop/']"));
     let wanted = || writer("shop/");
-    for now in [
+    for present in [
         Rights { read: vec!["".into()], ..wanted() },
         Rights { users: true, ..wanted() },
         Rights { snapshots: true, ..wanted() },
@@ -53,9 +53,9 @@ fn any_right_that_the_file_lacks_is_taken_away() {
         Rights { budget: Some(Budget { live_bytes: 1 << 20, history_bytes: 1 << 40 }), ..wanted() },
         sharing("shop/", None),
     ] {
-        let votes = votes_for(&goal, vec![served("shop", SHOP, now.clone())]);
-        assert_eq!(actions(&votes), [Action::Grant { client: client_id(SHOP), rights: wanted() }], "{now:?}");
-        assert_eq!(votes.grants[0].rights, wanted(), "{now:?}");
+        let votes = votes_for(&goal, vec![served("shop", SHOP, present.clone())]);
+        assert_eq!(actions(&votes), [Action::Grant { client: client_id(SHOP), rights: wanted() }], "{present:?}");
+        assert_eq!(votes.grants[0].rights, wanted(), "{present:?}");
     }
 }
 
