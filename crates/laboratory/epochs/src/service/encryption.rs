@@ -43,3 +43,8 @@ pub(crate) fn encoded(request: EncryptionRequest) -> Bytes {
 pub(crate) fn naming(generation: u8, ciphertext: &[u8]) -> Bytes {
     [HEADER, &[generation; 8], ciphertext].concat().into()
 }
+
+/// A value without the beginning that it shares with all others of its generation, if it names one.
+pub(crate) fn without_generation(value: &[u8]) -> &[u8] {
+    value.strip_prefix(HEADER).and_then(|named| named.get(size_of::<GenerationId>()..)).unwrap_or(value)
+}

@@ -2,6 +2,7 @@
 
 use super::{Event, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, ensure};
+use crate::service::encryption::without_generation;
 use crate::time;
 use synod_governance::{SCRUB_DELAY, SystemOperation};
 use synod_kernel::Seq;
@@ -83,6 +84,7 @@ impl World {
         // The sum of several stripes can have the bytes of a value by chance. The stripes themselves are searched.
         files.retain(|(name, bytes)| !name.contains("parity-") || bytes.len() < STRIPE_BYTES);
         for (seq, value) in history.erased().iter().filter(|(seq, _)| *seq <= last) {
+            let value = without_generation(value);
             let trace = &value[..value.len().min(SEARCHED_BYTES)];
             let found = files.iter().find(|(_, bytes)| bytes.windows(trace.len()).any(|it| it == trace));
             let name = found.map(|(name, _)| name);
