@@ -298,7 +298,10 @@ fn shares_that_are_made_later_are_not_of_the_key_that_the_folder_has_kept() {
 fn an_owner_that_has_lost_its_shares_makes_new_ones_after_a_vote() {
     let (site, _) = develop_with("--clients 2 --window 16", |_| ());
     site.run("keyring add s/ --shares 2 --threshold 2 --out lost --dir client --timeout 1m");
+    let digest_of_removal = || json(&site, "keyring remove s/ --dry-run --json --dir carol")["digest"].clone();
+    let reviewed = digest_of_removal();
     site.run(&format!("keyring admit {} --prefix s/ --dir client", fingerprint(&site, "client-2")));
+    assert_ne!(digest_of_removal(), reviewed, "a vote counts only for the declaration that was reviewed");
     site.run(&format!("keyring trust {} --dir client-2", fingerprint(&site, "client")));
     site.run("kv --dir client-2 put s/key secret");
     let renew = "keyring rotate --shares 3 --threshold 2 --out shares --dir client";

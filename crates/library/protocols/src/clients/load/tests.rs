@@ -176,6 +176,14 @@ fn the_client_of_a_replica_gets_its_burst_and_then_its_rate_and_twice_that_throu
 }
 
 #[test]
+fn the_client_of_a_replica_still_owes_its_bytes_when_it_has_paid_for_its_requests() {
+    let mut loads = with_replica_client();
+    assert_eq!(one_by_one(&mut loads, client(1), Path::Sent, 64 << 10), 128);
+    loads.pass_time(Duration::from_secs(10));
+    assert_eq!(one_by_one(&mut loads, client(1), Path::Sent, 64 << 10), 10);
+}
+
+#[test]
 fn inquiries_cost_the_client_of_a_replica_nothing_and_are_taken_when_its_allowance_is_used_up() {
     let mut loads = with_replica_client();
     let inquiry = request(client(1), 0);
