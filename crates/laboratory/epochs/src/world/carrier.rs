@@ -134,7 +134,7 @@ impl World {
         let [before, after] = [epoch, epoch + 1].map(|epoch| &self.plan.shapes[epoch].government);
         let needs_registry = after.is_joint() && (!before.is_joint() || before.operators != after.operators);
         vec![
-            (Flaw::Rival, 3),
+            (Flaw::Rival, 6),
             (Flaw::LastSeqIsNear, 4),
             (Flaw::ExpiredByClock, 1),
             (Flaw::NewcomerIsEarly, 10 * usize::from(self.later_newcomer(epoch).is_some())),

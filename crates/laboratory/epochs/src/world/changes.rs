@@ -78,9 +78,7 @@ impl World {
             };
             return operation.map_or(Ok(()), |operation| self.submit(client, operation.encoded()));
         }
-        // The administrator's change supersedes the rogue's, so that one gets some time to collect consents.
-        let has_rival = self.users[ROGUE].campaign.attempt.as_ref().is_some_and(|attempt| attempt.is_announced);
-        let eagerness = if has_rival && !is_rogue && !self.is_healed() { 8 } else { 30 };
+        let eagerness = self.eagerness(client);
         if !has_attempt && epoch < CHANGES && self.dice.percent(eagerness) {
             self.propose(client, epoch);
             if !is_rogue {
@@ -90,6 +88,21 @@ impl World {
         let Some(operation) = self.next_operation(client) else { return Ok(()) };
         self.submit(client, operation.encoded())?;
         if matches!(operation, SystemOperation::Switch { .. }) && !is_rogue { self.crowd() } else { Ok(()) }
+    }
+
+    /// In how many of a hundred turns a client proposes a change. The administrator's change supersedes the rogue's, so
+    /// the rogue gets some time to collect consents. In every third run, it also has time for several successors.
+    fn eagerness(&self, client: usize) -> usize {
+        let has_rival = self.users[ROGUE].campaign.attempt.as_ref().is_some_and(|attempt| attempt.is_announced);
+        if client != ADMINISTRATOR || self.is_healed() {
+            30
+        } else if self.seed % 3 == 1 {
+            usize::from(!has_rival)
+        } else if has_rival {
+            8
+        } else {
+            30
+        }
     }
 
     fn draw_administration(&mut self) -> Action {

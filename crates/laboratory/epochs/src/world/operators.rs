@@ -71,6 +71,15 @@ impl World {
         }
     }
 
+    /// One correct operator proposes an action, and asks nobody else to vote for it.
+    pub(super) fn propose_alone(&mut self, action: Action) {
+        let operator = self.dice.pick(&self.plan.shapes[epoch_of(&self.longest)].government.colleagues());
+        let expires_ms = self.date_ms() + 5_000;
+        let proposal = SystemOperation::Propose { epoch: self.longest.epoch(), action, expires_ms };
+        let frame = self.sign(client_id(operator), vec![proposal.encoded()]);
+        self.publish(frame);
+    }
+
     /// What a correct operator does under joint governance.
     pub(super) fn draw_ballot(&mut self, operator: usize) -> SystemOperation {
         let position = self.plan.shapes[epoch_of(&self.longest)].government.position(operator).unwrap_or_default();

@@ -208,6 +208,11 @@ impl World {
             }
             0 => {
                 let client = client_id(self.dice.pick(&[THIEF, THIEF, WORKER]));
+                // The decision has to end this proposal, also if it names another client of the account.
+                let tenant = client_id(TENANT);
+                let sharer = if self.plan.account_of(tenant) == self.plan.account_of(client) { tenant } else { client };
+                let change = self.draw_budget();
+                self.propose_alone(Action::Budget { client: sharer, change });
                 let change = self.draw_budget();
                 return self.decide(&Action::Budget { client, change });
             }
