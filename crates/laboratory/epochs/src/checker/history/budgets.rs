@@ -212,7 +212,8 @@ impl Budgets {
         let Some(Operation::Put(put)) = only.etcd_request().map(|request| request.operation) else { return Ok(()) };
         let Some([.., old, new]) = changes.keys.get(&put.key).map(Vec::as_slice) else { return Ok(()) };
         let is_written = matches!(only.answer(), Some(Answer::Put(_))) && new.has_edition;
-        let (Some(writer), Some(before)) = (old.client(), self.accounts.as_deref()) else { return Ok(()) };
+        let Some(writer) = old.client() else { return Ok(()) };
+        let Some(before) = self.accounts.as_deref() else { return Ok(()) };
         let account = plan.account_of(writer);
         let is_foreign = account != plan.account_of(only.author);
         if !is_written || !is_foreign || agreed.batch.requests().len() > 1 {
