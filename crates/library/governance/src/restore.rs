@@ -50,7 +50,8 @@ pub fn rights_after(client: &Registration, descriptors: &[&Descriptor]) -> Optio
     Some(rights)
 }
 
-/// The rights in `listed` without all that `known` does not allow. The budget and the account are those of `listed`.
+/// The rights in `listed` without all that `known` does not allow. The budget and the account are those of `known`,
+/// as after the switch itself, so that the clients of one account go on having one budget.
 fn within(listed: &Rights, known: &Rights) -> Rights {
     Rights {
         read: common_prefixes([&listed.read, &known.read]),
@@ -59,7 +60,7 @@ fn within(listed: &Rights, known: &Rights) -> Rights {
         users: listed.users && known.users,
         snapshots: listed.snapshots && known.snapshots,
         logins: listed.logins && known.logins,
-        ..listed.clone()
+        ..known.clone()
     }
 }
 

@@ -4,7 +4,7 @@ use crate::governed::{Governed, id, secret};
 use crate::joint::{CAROL, DAVE, SHOP, grant};
 use synod_governance::{Action, BudgetChange, Denial, Rights, SystemAnswer, rights_after};
 use synod_kernel::change::Possession;
-use synod_kernel::descriptor::{Edition, Grant, Registry};
+use synod_kernel::descriptor::{Budget, Edition, Grant, Registry};
 
 fn of(edition: Edition) -> Governed {
     let mut it = Governed::retaining_for(600);
@@ -105,7 +105,12 @@ fn a_restore_gives_only_the_rights_that_both_the_backup_and_a_later_registry_hav
         ..Rights::default()
     };
     let all = Rights { users: true, snapshots: true, logins: true, ..Rights::full() };
+    let within = |bytes| Rights { budget: Some(Budget { live_bytes: bytes, history_bytes: bytes }), ..Rights::full() };
+    let sharing = Rights { account: Some("shared".to_owned()), ..within(1 << 30) };
     let cases = [
+        // A vote has cut the budget, or has taken the client out of an account, after the change was proposed.
+        (within(1 << 20), within(1 << 30), within(1 << 20)),
+        (within(1 << 30), sharing, within(1 << 30)),
         // A vote has taken rights away after the change was proposed, and before the backup.
         (reader(&["a"]), all.clone(), reader(&["a"])),
         // A vote has taken them away after the backup, and before the change was proposed.

@@ -235,6 +235,8 @@ fn first_state(
     }
     say(format_args!("The clients and the terms are those up to epoch {}.", newest.epoch()))?;
     tell_of("A change has removed these clients after the backup, so they stay out:", &clients.removed)?;
+    let giver = if choices.wanted.is_some() { "The cluster's file" } else { "A later change" };
+    tell_of(&format!("{giver} gives these clients other rights than they have in the backup:"), &clients.altered)?;
     let advice = if choices.wanted.is_none() { ". To keep one, add --keep NAME" } else { "" };
     tell_of(&format!("These clients of the old cluster are left out{advice}:"), &clients.left_out)?;
     if cluster.contents().retention().is_some() {
@@ -299,8 +301,10 @@ fn refuse_restore(error: RestoreError) -> Failure {
 
 /// What becomes of the clients in a backup.
 struct Clients {
-    /// These stay, with the rights that the newest descriptor knows of.
+    /// These stay, with the rights that the cluster's file gives them, or else with those that later changes have left.
     kept: Vec<Registration>,
+    /// Those of them whose rights differ from the rights in the backup.
+    altered: Vec<Registration>,
     /// A change has removed these after the backup.
     removed: Vec<Registration>,
     /// These are not trusted, or an option has named them.
@@ -325,14 +329,18 @@ impl Clients {
         };
         let choice = Choice { keep: &choices.keep, remove: &choices.remove_client };
         let (mut kept, others) = choice.divide(governance::clients(cluster, state.map()), stays)?;
+        let mut altered = Vec::new();
         for client in &mut kept {
             // A removed client that `--keep` brings back has the rights that it had in the backup.
-            if let Some(rights) = in_file(client).or_else(|| latest_rights(client)) {
+            if let Some(rights) = in_file(client).or_else(|| latest_rights(client))
+                && rights != client.rights
+            {
                 client.rights = rights;
+                altered.push(client.clone());
             }
         }
         let (removed, left_out) = others.into_iter().partition(|client| latest_rights(client).is_none());
-        Ok(Self { kept, removed, left_out })
+        Ok(Self { kept, altered, removed, left_out })
     }
 }
 
