@@ -37,9 +37,9 @@ pub enum FileProblem {
         source: io::Error,
     },
     /// It is longer than any valid file of its kind.
-    #[error("{bytes} bytes are more than the {maximum} that such a file can have; this is another kind of file")]
+    #[error("it has at least {bytes} bytes, but such a file has at most {maximum}; this is another kind of file")]
     TooLarge {
-        /// Its length.
+        /// Its length, or as much as was read of a pipe.
         bytes: u64,
         /// The maximum length.
         maximum: u64,

@@ -201,8 +201,11 @@ fn is_on_this_machine(endpoint: &Endpoint) -> bool {
 fn read_pem(path: &Path, label: &str) -> Result<String, RunningError> {
     let mut bytes = Vec::new();
     let refuse = |why: String| RunningError::File { path: path.to_owned(), why };
-    let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX).read_to_end(&mut bytes));
+    let read = File::open(path).and_then(|file| file.take(PEM_BYTES_MAX + 1).read_to_end(&mut bytes));
     read.map_err(|error| refuse(error.to_string()))?;
+    if bytes.len() as u64 > PEM_BYTES_MAX {
+        return Err(refuse(format!("it has more than {PEM_BYTES_MAX} bytes")));
+    }
     let text = synod_folders::text::decode(&bytes).map_err(|error| refuse(error.to_string()))?;
     if text.contains(&format!("{label}-----")) {
         Ok(text)

@@ -1,4 +1,5 @@
-//! Which endpoints are taken. Nothing is connected to.
+//! Which endpoints and files are taken. Nothing is connected to.
+#![allow(clippy::unwrap_used)]
 
 use super::*;
 
@@ -14,5 +15,16 @@ fn a_password_leaves_this_machine_in_the_clear_only_if_the_endpoint_says_so() {
     }
     for name in ["localhost:2379", "127.0.0.1:2379", "[::1]:2379"] {
         assert!(is_taken(name, root()), "{name}");
+    }
+}
+
+#[test]
+fn a_file_of_certificates_that_is_too_long_is_refused_and_not_cut_off() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let mut bytes = b"-----BEGIN CERTIFICATE-----".to_vec();
+    for (length, is_taken) in [(PEM_BYTES_MAX, true), (PEM_BYTES_MAX + 1, false)] {
+        bytes.resize(usize::try_from(length).unwrap(), b'\n');
+        std::fs::write(&file, &bytes).unwrap();
+        assert_eq!(read_pem(file.path(), "CERTIFICATE").is_ok(), is_taken);
     }
 }
