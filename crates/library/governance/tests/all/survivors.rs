@@ -125,6 +125,16 @@ fn rights_outlast_a_change_that_names_no_clients_and_a_revocation_does_too() {
 }
 
 #[test]
+fn a_client_that_leaves_the_descriptor_goes_without_a_registry_too() {
+    let mut it = Governed::new(Some(governance()));
+    it.change(|draft| {
+        draft.descriptor.clients.retain(|entry| *entry != client(WORKER));
+        set_rules(draft, false, None);
+    });
+    assert_eq!(it.rights_of(WORKER), None);
+}
+
+#[test]
 fn format_4_waits_for_a_replica_whose_transport_key_alone_changes() {
     let mut it = Governed::joint();
     let successor = it.successor(1, |draft| draft.descriptor.replicas[3].transport_key = public(114));
