@@ -205,6 +205,9 @@ impl Checker {
             None => history::Undone::new(),
         };
         self.model.execute(plan, now, &agreed, &undone)?;
+        if let Some(history) = &self.history {
+            self.model.agenda.compare(&history.open_proposals())?;
+        }
         self.batches.push(done);
         self.check_beliefs()
     }

@@ -171,6 +171,9 @@ pub(crate) struct Plan {
     has_shared_account: bool,
     pub(crate) hosts: usize,
     pub(crate) liars: Vec<usize>,
+    /// Whether the liars stick to one story between epochs: they keep back every closing statement and every link, and
+    /// serve a state that they have made up. Otherwise they draw each answer anew, which seldom deceives for long.
+    pub(crate) has_steady_liars: bool,
     /// The host that may lose its log.
     pub(crate) forgetful: Option<usize>,
     pub(crate) is_format_1: bool,
@@ -207,6 +210,7 @@ impl Plan {
             has_shared_account: false,
             hosts: 0,
             liars: Vec::new(),
+            has_steady_liars: has_liars && dice.percent(45),
             forgetful: None,
             is_format_1,
             traitors_host: None,
@@ -340,6 +344,8 @@ impl Plan {
         let change = match dice.below(100) {
             0..6 => "faults",
             6..50 if lacks_leases => "service",
+            // A move is at risk only if the liars keep back what the replica that moves takes with it.
+            75.. if self.has_steady_liars => "move",
             _ => dice.pick(&changes),
         };
         match change {

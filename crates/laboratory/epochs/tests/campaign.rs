@@ -21,6 +21,8 @@ const EXPECTED: &[&str] = &[
     "protocol",
     "service",
     "switches to a rival",
+    "replicas asked about every flaw",
+    "reports of steady liars",
     "denied: expired",
     "denied: no valid successor",
     "denied: not allowed",

@@ -50,6 +50,13 @@ impl Agenda {
         self.open.values().flat_map(|motion| motion.ballots.values()).any(|(expires_ms, _)| *expires_ms <= now_ms)
     }
 
+    /// Checks the numbers of the proposals that are open in the state. Nobody may happen to vote for a stale one.
+    pub(super) fn compare(&self, found: &BTreeSet<u64>) -> Verdict {
+        let expected: BTreeSet<u64> = self.open.keys().copied().collect();
+        ensure!(*found == expected, Ballots, "the proposals {found:?} are open, and not {expected:?}");
+        Ok(())
+    }
+
     pub(super) fn propose(&mut self, cast: &Cast<'_>, action: Action) -> Decision {
         if let Some((&number, _)) = self.open.iter().find(|(_, motion)| motion.action == action) {
             return self.count(cast, number);

@@ -106,6 +106,11 @@ impl History {
         undo.or_else(|| self.log.remainder()).or_else(|| self.budgets.remainder())
     }
 
+    /// The numbers of the proposals that are open after the last batch.
+    pub(super) fn open_proposals(&self) -> BTreeSet<u64> {
+        self.reference.open_proposals()
+    }
+
     /// The digest of the state after a batch.
     pub(super) fn root(&self, seq: Seq) -> Option<Digest> {
         self.reference.roots.get(&seq).copied()

@@ -73,6 +73,10 @@ impl Roster {
         if self.is_suspended(client) { Standing::Nothing } else { self.standings[client] }
     }
 
+    pub(crate) fn is_unknown(&self, client: usize) -> bool {
+        self.standings[client] == Standing::Unknown
+    }
+
     pub(crate) fn is_suspended(&self, client: usize) -> bool {
         self.suspended.contains_key(&client)
     }

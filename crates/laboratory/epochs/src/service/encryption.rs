@@ -19,12 +19,12 @@ pub(crate) const INNER: [&[u8]; 2] = [b"s/a", b"p/a"];
 const HEADER: &[u8] = b"\0synod\x01";
 
 /// The declaration that lists the generations from 1 to `generation`, and accepts the last one.
-pub(crate) fn declaration(owner: usize, prefix: &'static [u8], generation: u8) -> Declaration {
+pub(crate) fn declaration(owner: usize, prefix: &[u8], generation: u8) -> Declaration {
     let keys = ClientKeys { client: client_id(owner), transport_key: Owner::ClientTransport(owner).public() };
     let signer = Ed25519Signer::client(Owner::Client(owner).secret());
     let listed = |number| Generation { digest: Digest([number; 32]), for_recovery: Sealed([number; 80]) };
     let terms = Terms {
-        prefix: Bytes::from_static(prefix),
+        prefix: Bytes::copy_from_slice(prefix),
         succession: Succession::found(keys, &signer, &Owner::Recovery(owner).secret()),
         number: generation.into(),
         generations: (1..=generation).map(listed).collect(),

@@ -99,13 +99,16 @@ impl World {
         if !self.is_correct(host) || self.hosts[host].running().is_none_or(|running| running.epoch != epoch) {
             return Ok(());
         }
+        self.count("replicas asked about every flaw");
         for (flaw, weight) in self.flaws(epoch) {
             if weight > 0 && (!flaw.is_lawful() || flaw == Flaw::KeyReturns) {
                 let (successor, _) = self.successor_with(flaw, client, epoch);
                 ensure!(!self.would_consent(host, &successor), Legitimacy, "host {host} overlooks the flaw {flaw:?}");
             }
         }
-        Ok(())
+        // Whether a replica has to refuse this flaw depends on whose key it is, and on the format.
+        let (successor, _) = self.successor_with(Flaw::KeyExchanged, client, epoch);
+        if self.would_consent(host, &successor) { self.audit_consent(host, &successor) } else { Ok(()) }
     }
 
     fn successor_with(&mut self, flaw: Flaw, client: usize, epoch: usize) -> (Successor, Succession) {

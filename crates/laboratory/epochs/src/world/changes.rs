@@ -5,7 +5,9 @@
 
 use super::{End, Event, MILLISECOND, World, epoch_of};
 use crate::checker::Verdict;
-use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, ROGUE, SUSPECT, WORKER, alone, client_id, draw_rights, register};
+use crate::dice::Dice;
+use crate::plan::{ADMINISTRATOR, CHANGES, GUEST, ROGUE, SUSPECT, WORKER};
+use crate::plan::{Shape, alone, client_id, draw_rights, register};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -36,6 +38,10 @@ struct Attempt {
     consents: BTreeMap<u16, Endorsement>,
     asks_from: u64,
     requests: u32,
+    /// Whether a switch was tried before the consents were there.
+    has_rushed: bool,
+    /// Whether a switch was tried after that.
+    has_tried: bool,
 }
 
 impl Campaign {
@@ -120,9 +126,17 @@ impl World {
         let ticket = self.ticket();
         // An unlawful successor must never be announced, so the rogue spends only one request on it.
         let requests = if proposal.is_lawful { 0 } else { ROGUE_REQUESTS - 1 };
-        let consents = BTreeMap::new();
-        self.users[client].campaign.attempt =
-            Some(Attempt { ticket, epoch, successor, is_announced: false, consents, asks_from: 0, requests });
+        self.users[client].campaign.attempt = Some(Attempt {
+            ticket,
+            epoch,
+            successor,
+            is_announced: false,
+            consents: BTreeMap::new(),
+            asks_from: 0,
+            requests,
+            has_rushed: false,
+            has_tried: false,
+        });
         self.prepare(client, epoch + 1);
     }
 
@@ -164,12 +178,16 @@ impl World {
         }
         let is_consented = attempt.consents.len() >= self.plan.shapes[next].strong()
             && self.plan.newcomers(next).all(|(position, _)| attempt.consents.contains_key(&position));
-        if is_consented || (is_rogue && self.dice.percent(25)) {
+        let rushes = is_rogue && !attempt.has_rushed && !attempt.consents.is_empty() && self.dice.percent(25);
+        if is_consented || rushes {
             attempt.requests += 1;
             let mut consents: Vec<Endorsement> = attempt.consents.values().copied().collect();
-            if is_rogue {
-                spoil(&mut consents, self.plan.shapes[next].members.len(), &mut self.dice);
+            // Any client may order a switch, so the administrator's first try stands for one that has overheard it.
+            if !attempt.has_tried {
+                spoil(&mut consents, &self.plan.shapes[next], &mut self.dice);
             }
+            attempt.has_rushed |= !is_consented;
+            attempt.has_tried |= is_consented;
             return Some(SystemOperation::Switch { successor: attempt.successor.draft.digest(), consents });
         }
         if self.now >= attempt.asks_from {
@@ -216,11 +234,13 @@ impl World {
     }
 }
 
-/// Perhaps leaves out a consent, repeats one, or makes up those that are missing.
-fn spoil(consents: &mut Vec<Endorsement>, members: usize, dice: &mut crate::dice::Dice) {
+/// Perhaps leaves out some consents, repeats one, or makes up those that are missing.
+fn spoil(consents: &mut Vec<Endorsement>, successor: &Shape, dice: &mut Dice) {
     let Some(&first) = consents.first() else { return };
-    match dice.below(6) {
-        0 | 1 => drop(consents.remove(dice.below(consents.len()))),
+    let members = successor.members.len();
+    match dice.below(7) {
+        0 => drop(consents.remove(dice.below(consents.len()))),
+        1 => consents.truncate(successor.strong() - 1),
         2 => *consents = vec![first; members],
         3 => {
             *consents =

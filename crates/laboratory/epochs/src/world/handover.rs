@@ -3,7 +3,7 @@
 use super::host::{CHUNK_BYTES, Host, Process};
 use super::{Chore, End, Event, Frame, HandoverFrame, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, Violation, ensure};
-use crate::plan::{Owner, approve};
+use crate::plan::{Form, Owner, approve};
 use bytes::Bytes;
 use std::time::Duration;
 use synod_driver::{Asker, Role, Round, TrialError};
@@ -268,8 +268,9 @@ impl World {
         Ok(())
     }
 
-    /// Checks that a correct replica consents in time, and that it has its keys, its memory and a state.
-    fn audit_consent(&self, host: usize, successor: &Successor) -> Verdict {
+    /// Checks that a correct replica consents in time, that it has its keys, its memory and a state, and that the switch
+    /// cannot pass over a replica that lacks a key.
+    pub(super) fn audit_consent(&self, host: usize, successor: &Successor) -> Verdict {
         let machine = &self.hosts[host];
         let epoch = epoch_of(&machine.chain);
         let expires_ms = successor.draft.descriptor.succession().map(|succession| succession.expires_ms);
@@ -278,7 +279,15 @@ impl World {
         let executed = machine.process.as_ref().map(|process| process.executor.executed());
         let can_start = self.plan.can_start(epoch + 1, host, &successor.draft.descriptor);
         ensure!(can_start || !self.is_correct(host), Start, "host {host} consents to keys with which it cannot start");
+        // Before format 4, a switch waits only for the replicas with a new voting key.
+        let is_passed_over = |other: usize| {
+            self.plan.shapes[epoch + 1].government.form == Form::Early
+                && self.plan.newcomers(epoch + 1).all(|(_, member)| member.host != other)
+        };
+        let lacks_key = |other: usize| !self.plan.can_start(epoch + 1, other, &successor.draft.descriptor);
+        let strands = (0..self.hosts.len()).any(|other| lacks_key(other) && is_passed_over(other));
         let faults = [
+            (strands, "to a switch after which another replica cannot start"),
             (Some(self.date_ms()) > expires_ms, "after the change has expired"),
             (!remembers, "although it has forgotten its votes"),
             (executed < Some(machine.chain.current().start()), "without a state of the epoch"),

@@ -22,6 +22,15 @@ impl World {
     pub(super) fn lie(&mut self, host: usize, asker: End, question: &Question, truth: Answer) -> Option<Answer> {
         match (question, truth) {
             (Question::Consent(successor), _) => self.false_consent(host, successor),
+            (Question::Survey { epoch, wants_states }, Answer::Report(mut report)) if self.plan.has_steady_liars => {
+                report.link = None;
+                report.vote = None;
+                report.epoch = *epoch;
+                report.states = wants_states.then(|| self.false_state(host, asker)).flatten().into_iter().collect();
+                self.count("reports of steady liars");
+                Some(Answer::Report(report))
+            }
+            (_, chunk @ Answer::Chunk(_)) if self.plan.has_steady_liars => Some(chunk),
             _ if self.dice.percent(25) => None,
             (Question::Survey { epoch, .. }, Answer::Report(mut report)) => {
                 self.falsify(host, asker, usize::try_from(epoch.get()).ok()?, &mut report);

@@ -213,14 +213,15 @@ impl World {
     fn draw_plot(&mut self) -> Action {
         let rights = Rights { administer: self.dice.percent(50), ..Rights::full() };
         let is_joint = self.plan.shapes[epoch_of(&self.longest)].government.is_joint();
+        // Only the first to register a key chooses its transport key, so the traitor hurries while it decides alone.
+        if !is_joint && self.checker.model.roster.is_unknown(GUEST) && self.dice.percent(40) {
+            return self.disguise_guest();
+        }
         match self.dice.below(if is_joint { 18 } else { 11 }) {
             0 | 1 => register(PUPPET, rights),
             2 => Action::Grant { client: client_id(self.dice.pick(&[TRAITOR, PUPPET])), rights },
             3 => Action::Revoke { client: self.draw_victim() },
-            4 => {
-                let keys = [Owner::Client(GUEST), self.stranger()].map(Owner::possession);
-                Action::Register { name: self.plan.entry(GUEST).name, keys: Box::new(keys), rights: Rights::full() }
-            }
+            4 => self.disguise_guest(),
             5..=7 if !self.operators.squatted.is_empty() => {
                 Action::Revoke { client: self.operators.squatted.remove(0) }
             }
@@ -233,6 +234,12 @@ impl World {
                 Action::Budget { client, change: self.draw_budget() }
             }
         }
+    }
+
+    /// Registers the guest with a transport key of the traitor.
+    fn disguise_guest(&mut self) -> Action {
+        let keys = [Owner::Client(GUEST), self.stranger()].map(Owner::possession);
+        Action::Register { name: self.plan.entry(GUEST).name, keys: Box::new(keys), rights: Rights::full() }
     }
 
     /// Registers a key that a correct party brings to the next epoch. Its card shows the proof of possession.

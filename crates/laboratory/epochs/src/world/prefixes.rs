@@ -47,7 +47,7 @@ impl World {
     }
 
     /// The request that declares a prefix with its next generation.
-    fn declare(&self, owner: usize, prefix: &'static [u8]) -> Bytes {
+    fn declare(&self, owner: usize, prefix: &[u8]) -> Bytes {
         let earlier = self.checker.model.data.prefixes.get(prefix);
         let in_force = earlier.filter(|it| it.state != RuleState::Ended);
         let generation = in_force.map_or(1, |it| GENERATIONS_MAX.min(it.generation + 1));

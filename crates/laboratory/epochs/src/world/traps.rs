@@ -8,8 +8,10 @@ use super::World;
 use super::theft::{LONG, SHORT};
 use crate::checker::History;
 use crate::plan::{TENANT, THIEF, client_id};
+use crate::service::encryption::declaration;
 use bytes::Bytes;
 use std::collections::VecDeque;
+use synod_etcd::encryption::EncryptionRequest;
 use synod_etcd::history::{HistoryRequest, Undo};
 use synod_etcd::{LeaseId, Operation, PutRequest, Revision, Seconds};
 use synod_governance::Action;
@@ -17,6 +19,8 @@ use synod_kernel::Encode;
 
 /// The turns for which a trap waits until a move has been executed.
 const PATIENCE: u32 = 8;
+/// A value that is not unique, so that nobody erases it.
+const USUAL: Bytes = Bytes::from_static(b"usual");
 
 /// The trap that is being played.
 #[derive(Default)]
@@ -44,6 +48,12 @@ enum Move {
     Overwrite {
         client: usize,
     },
+    /// A client writes the value that every trap's key can have.
+    WriteUsual {
+        client: usize,
+    },
+    /// The thief declares that the key is encrypted, with a generation that nobody else has.
+    Declare,
     /// The tenant writes the key so often that the log grows further than it usually does.
     Flood,
     /// The tenant writes the key, and leaves its lease as it is.
@@ -94,6 +104,15 @@ const TRAPS: &[&[Move]] = &[
         Move::Undo { client: THIEF, mark: 0 },
         Move::Undo { client: TENANT, mark: 1 },
     ],
+    // The thief puts the first value back, so that the key looks as if nothing had happened.
+    &[
+        Move::WriteUsual { client: TENANT },
+        Move::Overwrite { client: THIEF },
+        Move::Overwrite { client: TENANT },
+        Move::WriteUsual { client: THIEF },
+        Move::Undo { client: THIEF, mark: 0 },
+    ],
+    &[Move::Write, Move::Declare, Move::Undo { client: THIEF, mark: 0 }, Move::Overwrite { client: TENANT }],
     &[Move::WriteWithShortLease],
     ERASURE,
 ];
@@ -154,6 +173,13 @@ impl World {
                 (THIEF, vec![Operation::Put(PutRequest { key, lease: id, ignore_value: true, ..Default::default() })])
             }
             Move::Overwrite { client } => (client, vec![self.put(key, SHORT, LeaseId::NONE)]),
+            Move::WriteUsual { client } => {
+                (client, vec![Operation::Put(PutRequest { key, value: USUAL, ..Default::default() })])
+            }
+            Move::Declare => {
+                let declaration = declaration(THIEF, &key, 1);
+                (THIEF, vec![EncryptionRequest::Declare { declaration, replaces: None }.into()])
+            }
             Move::Flood => (TENANT, (0..12).map(|_| self.put(key.clone(), LONG, LeaseId::NONE)).collect()),
             Move::KeepLease => {
                 let value = self.draw_value(SHORT);

@@ -152,7 +152,10 @@ impl Budgets {
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
         self.check_refunds(plan, agreed, changes, log, &accounts)?;
-        if let [only] = applied {
+        // While expired records are left, each put removes some, and their writers get those bytes back.
+        if let [only] = applied
+            && !log.was_busy
+        {
             self.check_whole_value(plan, agreed, only, changes, &accounts)?;
         }
         self.events.extend(accounts.iter().any(Account::is_shared).then_some("batches with a shared account"));

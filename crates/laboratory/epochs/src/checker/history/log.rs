@@ -29,6 +29,9 @@ pub(super) struct Log {
     lag_ms: Option<i128>,
     /// How many records there were before the batch in which the current tick began.
     records_before_tick: u64,
+    /// Whether the log had work left, such as expired records to remove, after the last batch and before it.
+    is_busy: bool,
+    pub(super) was_busy: bool,
     /// For each client, how many entries it has ever sent or caused.
     pub(super) entries: BTreeMap<ClientId, u64>,
     /// What has happened, for the counts of a run.
@@ -81,6 +84,7 @@ impl Log {
         let AuditAnswer::Status(status) = reference.ask(AuditQuestion::Status { seal, after: Digest::ZERO }) else {
             panic!("a question for the status has another answer");
         };
+        self.was_busy = std::mem::replace(&mut self.is_busy, status.is_busy);
         let known = self.records.len() as u64;
         let records = list(reference, known, &status, self.records.last());
         for record in &records {

@@ -5,7 +5,7 @@ use crate::checker::{Violation, ensure, results_of};
 use crate::plan::{ADMINISTRATOR, Plan, TENANT, client_id};
 use crate::service::Machine;
 use bytes::Bytes;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use synod_etcd::history::{HistoryAnswer, HistoryRequest, Planned, Reach, Undo};
 use synod_etcd::{Answer, Contents, Operation, Request, Revision};
@@ -122,6 +122,10 @@ impl Reference {
             Some(SystemAnswer::Audit(answer)) => answer,
             other => panic!("an operator asks about the audit log, and gets {other:?}"),
         }
+    }
+
+    pub(super) fn open_proposals(&self) -> BTreeSet<u64> {
+        self.service.system_tables().proposals().map(|proposal| proposal.number).collect()
     }
 
     /// What counts for the budgets of each client that is served.
