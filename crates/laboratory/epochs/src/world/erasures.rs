@@ -4,8 +4,9 @@ use super::{Event, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, ensure};
 use crate::service::encryption::without_generation;
 use crate::time;
+use std::collections::{BTreeMap, BTreeSet};
 use synod_governance::{SCRUB_DELAY, SystemOperation};
-use synod_kernel::Seq;
+use synod_kernel::{Digest, Seq};
 use synod_storage::{Disk, DiskFile, Erasing};
 use synod_testkit::disk::MemoryDisk;
 
@@ -16,6 +17,9 @@ const STRIPE_BYTES: usize = 136 << 10;
 /// A replica closes a handover connection that is silent for this long, which frees the states that it has kept for it.
 const SILENCE_MAX: u64 = 30 * time::CLOCK_SECOND;
 
+/// Bytes of a block of a log.
+const BLOCK_BYTES: usize = 4096;
+
 /// What the replicas know of erasures.
 #[derive(Default)]
 pub(super) struct Erasures {
@@ -23,6 +27,8 @@ pub(super) struct Erasures {
     last: (Seq, u64),
     /// Each host whose disk was searched, with the erasure that it had finished.
     searched: Vec<(usize, Seq)>,
+    /// For each host, the last erasure that it has seen, and the blocks that its log has had then.
+    old_blocks: BTreeMap<usize, (Seq, BTreeSet<Digest>)>,
 }
 
 impl World {
@@ -38,6 +44,10 @@ impl World {
             Ok(None) => return self.search_disk(host),
             Ok(Some(Erasing::Files(_))) => SystemOperation::Clients { after: None },
             Ok(Some(Erasing::Sessions(erasure))) => {
+                if self.erasures.old_blocks.get(&host).is_none_or(|(seen, _)| *seen != erasure) {
+                    let blocks = blocks_of_log(&read_files(&self.hosts[host].disk));
+                    self.erasures.old_blocks.insert(host, (erasure, blocks));
+                }
                 if erasure > self.erasures.last.0 {
                     self.erasures.last = (erasure, self.now + time::when(SCRUB_DELAY));
                 }
@@ -81,6 +91,11 @@ impl World {
     fn search_disk(&mut self, host: usize) -> Verdict {
         let Some((last, history)) = self.unsearched(host).zip(self.checker.history.as_ref()) else { return Ok(()) };
         let mut files = read_files(&self.hosts[host].disk);
+        // Later records usually overwrite the one block with the value by chance, so all that are as old have to go.
+        if let Some((_, old)) = self.erasures.old_blocks.get(&host).filter(|(erasure, _)| *erasure <= last) {
+            let is_renewed = old.is_disjoint(&blocks_of_log(&files));
+            ensure!(is_renewed, Undo, "host {host} has a block of its log from before the erasure in batch {last}");
+        }
         // The sum of several stripes can have the bytes of a value by chance. The stripes themselves are searched.
         files.retain(|(name, bytes)| !name.contains("parity-") || bytes.len() < STRIPE_BYTES);
         for (seq, value) in history.erased().iter().filter(|(seq, _)| *seq <= last) {
@@ -106,4 +121,11 @@ fn read_files(disk: &MemoryDisk) -> Vec<(String, Vec<u8>)> {
         file.read_at(0, &mut bytes).ok().map(|()| (name, bytes))
     };
     copy.list().unwrap_or_default().into_iter().filter_map(read).collect()
+}
+
+/// The digests of the blocks of the log that are not empty, whether they are in use or not.
+fn blocks_of_log(files: &[(String, Vec<u8>)]) -> BTreeSet<Digest> {
+    let of_log = files.iter().filter(|(name, _)| name.starts_with("log-"));
+    let blocks = of_log.flat_map(|(_, bytes)| bytes.chunks(BLOCK_BYTES));
+    blocks.filter(|block| **block != [0; BLOCK_BYTES]).map(|block| Digest::of("a block of a log", block)).collect()
 }
