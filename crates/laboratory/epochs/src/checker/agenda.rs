@@ -196,7 +196,7 @@ fn are_rivals(plan: &Plan, [decided, open]: [&Action; 2]) -> bool {
         (Action::Budget { client, .. }, Action::Grant { client: other, .. }) => shares(client, other),
         (Action::Budget { client, change }, Action::Budget { client: other, change: theirs }) => {
             let overlaps = change.live_bytes.and(theirs.live_bytes).or(change.history_bytes.and(theirs.history_bytes));
-            shares(client, other) && overlaps.is_some()
+            shares(client, other) && overlaps.is_some() && change != theirs
         }
         (Action::Execute { operations }, Action::Execute { operations: theirs }) => {
             settings(operations).iter().any(|setting| settings(theirs).contains(setting))
