@@ -217,7 +217,7 @@ fn clusters_change_three_times_under_faults_and_attacks_without_breaking_a_rule(
 #[test]
 fn a_run_ends_although_two_liars_multiply_each_others_messages() {
     // This seed has two liars among seven replicas that speculate.
-    let report = run_with_attack(874, "odd-rounds");
+    let report = run_with_attack(85, "odd-rounds");
     assert_eq!(report.failure, None);
     assert!(report.counts.contains_key("messages dropped between liars"), "the seed no longer has such liars");
 }
