@@ -1,10 +1,11 @@
 //! The requests with which replicas finish an erasure, and the search of their disks once they say that they have.
 
+use super::host::Host;
 use super::{Event, MILLISECOND, World, epoch_of};
 use crate::checker::{Verdict, ensure};
 use crate::service::encryption::without_generation;
 use crate::time;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use synod_governance::{SCRUB_DELAY, SystemOperation};
 use synod_kernel::{Digest, Seq};
 use synod_storage::{Disk, DiskFile, Erasing};
@@ -27,8 +28,6 @@ pub(super) struct Erasures {
     last: (Seq, u64),
     /// Each host whose disk was searched, with the erasure that it had finished.
     searched: Vec<(usize, Seq)>,
-    /// For each host, the last erasure that it has seen, and the blocks that its log has had then.
-    old_blocks: BTreeMap<usize, (Seq, BTreeSet<Digest>)>,
 }
 
 impl World {
@@ -37,16 +36,16 @@ impl World {
         let pause = self.dice.between(MILLISECOND, 20 * MILLISECOND);
         self.after(pause, Event::Erasure);
         let host = self.dice.below(self.hosts.len());
-        let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_some()) else { return Ok(()) };
+        let Host { process, disk, .. } = &mut self.hosts[host];
+        let Some(process) = process.as_mut().filter(|it| it.running.is_some()) else { return Ok(()) };
         process.askers.retain(|asker, _| process.asked.get(asker).is_some_and(|asked| self.now < asked + SILENCE_MAX));
         let operation = match process.executor.erasing() {
             Err(error) => return self.on_disk_error(host, &error),
             Ok(None) => return self.search_disk(host),
             Ok(Some(Erasing::Files(_))) => SystemOperation::Clients { after: None },
             Ok(Some(Erasing::Sessions(erasure))) => {
-                if self.erasures.old_blocks.get(&host).is_none_or(|(seen, _)| *seen != erasure) {
-                    let blocks = blocks_of_log(&read_files(&self.hosts[host].disk));
-                    self.erasures.old_blocks.insert(host, (erasure, blocks));
+                if process.old_blocks.as_ref().is_none_or(|(seen, _)| *seen != erasure) {
+                    process.old_blocks = Some((erasure, blocks_of_log(&read_files(disk))));
                 }
                 if erasure > self.erasures.last.0 {
                     self.erasures.last = (erasure, self.now + time::when(SCRUB_DELAY));
@@ -92,7 +91,8 @@ impl World {
         let Some((last, history)) = self.unsearched(host).zip(self.checker.history.as_ref()) else { return Ok(()) };
         let mut files = read_files(&self.hosts[host].disk);
         // Later records usually overwrite the one block with the value by chance, so all that are as old have to go.
-        if let Some((_, old)) = self.erasures.old_blocks.get(&host).filter(|(erasure, _)| *erasure <= last) {
+        let old_blocks = self.hosts[host].process.as_ref().and_then(|process| process.old_blocks.as_ref());
+        if let Some((_, old)) = old_blocks.filter(|(erasure, _)| *erasure <= last) {
             let is_renewed = old.is_disjoint(&blocks_of_log(&files));
             ensure!(is_renewed, Undo, "host {host} has a block of its log from before the erasure in batch {last}");
         }

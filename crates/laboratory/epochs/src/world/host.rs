@@ -10,7 +10,7 @@ use crate::checker::{Rule, Verdict, ensure, of_vows};
 use crate::instance::{self, Instance, Origin, Stimulus};
 use crate::plan::Owner;
 use crate::service::Machine;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 use synod_driver::{Asker, EpochCoordinator, Markers, MigrationTrial, Observer, OwnPast, Policy, Start, SuspendedRate};
@@ -19,7 +19,7 @@ use synod_handover::Duty;
 use synod_kernel::change::Chain;
 use synod_kernel::ed25519::SecretKey;
 use synod_kernel::process::Memory;
-use synod_kernel::{Batch, Epoch, Executed, ReplicaId, Seq, Task, View};
+use synod_kernel::{Batch, Digest, Epoch, Executed, ReplicaId, Seq, Task, View};
 use synod_sim::read_ahead::ReadAhead;
 use synod_sim::{state_options, state_options_on_disk};
 use synod_state::map::Snapshot;
@@ -74,6 +74,9 @@ pub(super) struct Process {
     /// The states that a liar has made up for each asker.
     pub(super) false_states: BTreeMap<End, BTreeMap<Seq, Snapshot>>,
     pub(super) polls_at: u64,
+    /// The last erasure that it has seen, and the blocks that its log has had then. They are forgotten in a crash,
+    /// because a log that is lost and created again begins with the same blocks.
+    pub(super) old_blocks: Option<(Seq, BTreeSet<Digest>)>,
 }
 
 /// The instance of one epoch.
@@ -218,6 +221,7 @@ impl World {
             asked: BTreeMap::new(),
             false_states: BTreeMap::new(),
             polls_at: self.now,
+            old_blocks: None,
         });
         self.load_first_state(host)?;
         self.rest(host)?;
