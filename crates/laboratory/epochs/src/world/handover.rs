@@ -268,8 +268,8 @@ impl World {
         Ok(())
     }
 
-    /// Checks that a correct replica consents in time, that it has its keys, its memory and a state, and that the switch
-    /// cannot pass over a replica that lacks a key.
+    /// Checks that a correct replica consents in time, that it has its keys, its memory and a state, and that the
+    /// switch cannot pass over a replica that lacks a key.
     pub(super) fn audit_consent(&self, host: usize, successor: &Successor) -> Verdict {
         let machine = &self.hosts[host];
         let epoch = epoch_of(&machine.chain);
