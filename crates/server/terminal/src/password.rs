@@ -1,7 +1,7 @@
 //! Reads a password from standard input, so that it is not on a command line for others to see.
 
 use crate::failure::{Cause, Failure};
-use std::io::{self, BufRead, IsTerminal, Read};
+use std::io::{self, BufRead, IsTerminal};
 
 /// Bytes of a password in a pipe or a file, at most.
 const LINE_BYTES_MAX: usize = 4096;
