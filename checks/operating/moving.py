@@ -237,7 +237,7 @@ def move(run: Any, etcd: Etcd) -> None:
     etcd.api.put(b"k" * 1001, b"")
     imports(run, *as_root, "--out", f"{path}/none.state", code=1, says="at most 1000 bytes", typed=password)
     require(not os.path.exists(f"{path}/none.state"), "an import that failed has left a state")
-    imports(run, *as_root, "--out", f"{path}/less.state", "--accept-losses", says="at most 1000 bytes")
+    imports(run, *as_root, "--out", f"{path}/less.state", "--accept-losses", says="at most 1000 bytes", typed=password)
     etcd.folder.processes["etcd"].terminate()
     etcd.folder.processes.pop("etcd").wait()
     database = ["--file", f"{path}/etcd/member/snap/db", "--out", f"{path}/db.state"]
