@@ -84,7 +84,12 @@ impl<'a> Woven<'a> {
         let output = cargo.output()?;
         if !output.status.success() {
             let sources = self.sources.display();
-            return Err(io::Error::other(format!("`cargo {}` has failed in {sources}", arguments.join(" "))));
+            return Err(io::Error::other(format!(
+                "`cargo {}` has failed in {sources}\n\
+                 The paths and lines above are those of that copy, which has all mutants, also with --only. If your \
+                 own sources compile, mend a `with` of the failing function, or the `package` or `target` of a killer.",
+                arguments.join(" ")
+            )));
         }
         let mut programs = BTreeMap::new();
         for message in serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>() {

@@ -179,7 +179,7 @@ fn ending_of_test(printed: &str) -> Ending {
     match printed.lines().rev().find_map(|line| line.strip_prefix("test result: ")) {
         Some(summary) if summary.starts_with("ok. 1 passed; 0 failed;") => Ending::Passed,
         Some(summary) if summary.starts_with("FAILED. 0 passed; 1 failed;") => Ending::Failed,
-        Some(_) => Ending::Void("there is no such test, or it is ignored".to_owned()),
+        Some(_) => Ending::Void("no test has this full name, or it is ignored".to_owned()),
         None => Ending::Void("its program has crashed".to_owned()),
     }
 }

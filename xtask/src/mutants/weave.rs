@@ -102,7 +102,8 @@ impl Source {
         let ends_with_comma = wanted.pop_if(|last| last.text == ",").is_some();
         let Some(last) = wanted.len().checked_sub(1) else { return Err("`replace` is empty".to_owned()) };
         if !self.functions.iter().any(|function| function.name == *name) {
-            return Err(format!("{file} has no function {name}"));
+            let names: Vec<&str> = self.functions.iter().map(|function| function.name.as_str()).collect();
+            return Err(format!("{file} has no function {name}; it has [{}]", names.join(", ")));
         }
         let is_wanted = |run: &&[Token]| run.iter().zip(&wanted).all(|(token, wanted)| token.text == wanted.text);
         let runs = self.tokens.windows(wanted.len()).filter(is_wanted);
@@ -113,7 +114,11 @@ impl Source {
         let places = runs.map(|run| run[0].range.start..end_of(&run[last]));
         let places: Vec<_> = places.filter_map(|range| Some((function_at(range.start)?, range))).collect();
         let [(position, range)] = &places[..] else {
-            return Err(format!("{name} in {file} has `{}` {} times, and not once", replace.trim(), places.len()));
+            let replace = replace.trim();
+            return Err(match places.len() {
+                0 => format!("{name} in {file} has no `{replace}`; copy `replace` from the function as it is now"),
+                count => format!("{name} in {file} has `{replace}` {count} times; add the code beside the right one"),
+            });
         };
         let function = &mut self.functions[*position];
         if let Some(obstacle) = function.obstacle {

@@ -44,7 +44,7 @@ fn ending_of_own_test(name: &str) -> Ending {
 fn a_test_that_does_not_exist_neither_passes_nor_fails() {
     let name = "mutants::kill::tests::a_survivor_is_told_whether_its_killer_calls_the_function";
     assert_eq!(ending_of_own_test(name), Ending::Passed);
-    assert_eq!(ending_of_own_test("gone"), Ending::Void("there is no such test, or it is ignored".to_owned()));
+    assert_eq!(ending_of_own_test("gone"), Ending::Void("no test has this full name, or it is ignored".to_owned()));
     assert_eq!(ending_of_test("test result: FAILED. 0 passed; 1 failed; 0 ignored\n\n"), Ending::Failed);
     assert!(matches!(ending_of_test("running 1 test\nfatal runtime error: stack overflow"), Ending::Void(_)));
 }

@@ -43,11 +43,11 @@ fn an_arm_goes_with_its_comma_also_if_it_is_the_last() {
 #[test]
 fn a_change_without_exactly_one_place_in_its_function_is_refused() {
     let error = |function, replace| planted(TEXT, &[change(function, replace, "0")]).unwrap_err();
-    assert_eq!(error("one", "1"), "one in a.rs has `1` 2 times, and not once");
-    assert_eq!(error("one", "self.count(a, b)"), "one in a.rs has `self.count(a, b)` 0 times, and not once");
-    assert_eq!(error("Tally::one", "coun"), "Tally::one in a.rs has `coun` 0 times, and not once");
-    assert_eq!(error("one", "u8"), "one in a.rs has `u8` 0 times, and not once");
-    assert_eq!(error("two", "2"), "a.rs has no function two");
+    assert_eq!(error("one", "1"), "one in a.rs has `1` 2 times; add the code beside the right one");
+    assert!(error("one", "self.count(a, b)").starts_with("one in a.rs has no `self.count(a, b)`;"));
+    assert!(error("Tally::one", "coun").starts_with("Tally::one in a.rs has no `coun`;"));
+    assert!(error("one", "u8").starts_with("one in a.rs has no `u8`;"));
+    assert_eq!(error("two", "2"), "a.rs has no function two; it has [one, Tally::one, Tally::two, all]");
     assert_eq!(error("one", " "), "`replace` is empty");
     assert!(error("Tally::one", "count(a").contains("open bracket"));
     assert!(error("Tally::two", "2").contains("is a `const fn`"));
