@@ -187,7 +187,8 @@ def timing(seconds: int | None, budget: int) -> dict[str, object]:
 def named(every: list[Part], name: str) -> list[Part]:
     """The part with this name, or else the parts whose names begin with it."""
     found = [part for part in every if part.name == name] or [part for part in every if part.name.startswith(name)]
-    if not found:
+    # Every name begins with the empty one, which a stray comma gives.
+    if not found or not name:
         raise CannotTry(f"there is no part `{name}`; --table lists the parts")
     return found
 
@@ -197,7 +198,7 @@ def run_all(run: Run, parts: Callable[[Programs], list[Part]], only: str | None,
     if run.protocol != "speculative-pbft" or run.encrypts:
         raise CannotTry("each part chooses its cluster, so --protocol and --encrypted do not apply")
     every = parts(Programs.ready(pathlib.Path(run.folder).resolve()) if run.folder else Programs())
-    chosen = {part for name in (only or "").split(",") for part in named(every, name)}
+    chosen = every if only is None else [part for name in only.split(",") for part in named(every, name)]
     wanted = [part for part in every if part in chosen and not (run.folder and part == BUILD)]
     progress = Progress(run.root, run.root / results)
     if not table:

@@ -74,8 +74,9 @@ class Resuming(unittest.TestCase):
 
     def test_a_whole_name_chooses_one_part(self):
         every = [Part("memory", "true"), Part("memory-limit", "true")]
-        self.assertEqual([named(every, name) for name in ("memory", "mem", "")], [every[:1], every, every])
+        self.assertEqual([named(every, name) for name in ("memory", "mem")], [every[:1], every])
         self.assertRaises(CannotTry, named, every, "disk")
+        self.assertRaises(CannotTry, named, every, "")
 
     def test_a_result_counts_for_no_other_commit(self):
         part = Part("fuzz", "true")
