@@ -75,9 +75,13 @@ pub(crate) fn run(root: &Path, options: &Options) -> io::Result<bool> {
 fn choose<'a>(all: &'a BTreeMap<String, Mutant>, only: &[String]) -> io::Result<Vec<&'a Mutant>> {
     let names = |name: &String, id: &String| Path::new(id).starts_with(name);
     if let Some(name) = only.iter().find(|name| !all.keys().any(|id| names(name, id))) {
-        return Err(io::Error::other(format!("there is no mutant {name}; `cargo xtask mutants --list` lists them")));
+        return Err(unknown(name));
     }
     Ok(all.values().filter(|mutant| only.is_empty() || only.iter().any(|name| names(name, &mutant.id))).collect())
+}
+
+fn unknown(name: &str) -> io::Error {
+    io::Error::other(format!("there is no mutant {name}; `cargo xtask mutants --list` lists them"))
 }
 
 /// What can be chosen of `cargo xtask plant`.
@@ -91,8 +95,7 @@ pub(crate) struct Plant {
 /// Builds a synod with a mistake in it, for whoever wants to find one, and says how to go on.
 pub(crate) fn plant(root: &Path, Plant { id }: &Plant) -> io::Result<bool> {
     let all = mutant::read_all(root)?;
-    let mutant = choose(&all, std::slice::from_ref(id))?[0];
-    let id = &mutant.id;
+    let mutant = all.get(id).ok_or_else(|| unknown(id))?;
     let texts = Loom::of(root, [mutant])?.planted();
     eprintln!("building a synod with a mistake in it; the first time this takes as long as building synod did");
     copy::plant(root, &texts)?;
@@ -100,7 +103,7 @@ pub(crate) fn plant(root: &Path, Plant { id }: &Plant) -> io::Result<bool> {
     match mutant.simulator() {
         Some(simulator @ (mutant::EPOCHS | mutant::SEARCH)) => println!("    target/planted/synod sim {simulator}\n"),
         Some(simulator) => println!("    target/planted/synod sim {simulator} --attack any --shrink\n"),
-        None => println!("    target/planted/synod demo\n\nNo simulator runs that code, so it takes a real cluster."),
+        None => println!("    target/planted/synod demo\n\nNo simulator finds it, so it takes a real cluster."),
     }
     println!("What it was stands in mutants/{id}.toml.");
     Ok(true)
