@@ -25,6 +25,7 @@ mod terms;
 
 pub use arguments::{Apply, Export, ShowPlan};
 pub use export::export;
+pub(crate) use file::normalized;
 
 use crate::ceremony::folders::{self, Role};
 use crate::ceremony::text::{misuse, next, say, unusable};

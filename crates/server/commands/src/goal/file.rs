@@ -177,7 +177,7 @@ impl Goal {
 }
 
 /// The same rights in the form that the commands give: sorted, and whoever may write keys may read them, too.
-pub(super) fn normalized(rights: &Rights) -> Rights {
+pub(crate) fn normalized(rights: &Rights) -> Rights {
     let sorted = |prefixes: Vec<Bytes>| Vec::from_iter(BTreeSet::from_iter(prefixes));
     let read = sorted([&rights.read[..], &rights.write].concat());
     Rights { read, write: sorted(rights.write.clone()), administer: false, ..rights.clone() }

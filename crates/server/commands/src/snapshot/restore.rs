@@ -10,6 +10,7 @@ use crate::failure::{Cause, Failure};
 use crate::files::Target;
 use crate::files::input::{is_stream, subject};
 use crate::files::scratch::with_empty_map;
+use crate::goal::normalized;
 use crate::output::typed;
 use crate::progress::during;
 use crate::proof::allowed::allowing;
@@ -332,10 +333,9 @@ impl Clients {
         let mut altered = Vec::new();
         for client in &mut kept {
             // A removed client that `--keep` brings back has the rights that it had in the backup.
-            if let Some(rights) = in_file(client).or_else(|| latest_rights(client))
-                && rights != client.rights
-            {
-                client.rights = rights;
+            let Some(rights) = in_file(client).or_else(|| latest_rights(client)) else { continue };
+            let before = std::mem::replace(&mut client.rights, rights);
+            if normalized(&before) != normalized(&client.rights) {
                 altered.push(client.clone());
             }
         }

@@ -26,5 +26,6 @@ fn a_client_is_named_if_the_file_gives_it_other_rights_than_the_backup() {
         Clients::choose(&[&cluster], &state, &Choices::of_file(wanted, None)).unwrap().altered.len()
     };
     assert_eq!(altered(client.rights.clone()), 0);
+    assert_eq!(altered(Rights { read: Vec::new(), ..client.rights.clone() }), 0, "whoever may write may read");
     assert_eq!(altered(Rights { snapshots: !client.rights.snapshots, ..client.rights.clone() }), 1);
 }
