@@ -26,6 +26,7 @@ OVERWRITTEN_SHARE, OVERWRITTEN_ROUNDS = 8, 8  # Keys of an eighth of the disk, o
 # docs/auditing/bounds.md allows the records of a checkpoint 2.25 times their live bytes and 16 MiB. The files also have
 # what up to three later checkpoints have written, each of which can have moved all live records.
 RECORDS_FACTOR, RECORDS_SLACK = 2.25 + 3, 16 * MIB
+FILE_SLACK = 6 * MIB  # The oldest file, which is only removed as a whole, and the parity of all files.
 WAITS = "this replica waits until there is space again"
 
 
@@ -186,7 +187,7 @@ def deletion(disks: Disks) -> None:
             return disks.state_bytes() < max(files_before // 2, RECORDS_SLACK)
         # On a small disk the slack is nearly half of the files, so they can come to rest above that half.
         live = disks.live_bytes()
-        return 0 < live < live_before / 4 and disks.state_bytes() < RECORDS_FACTOR * live + RECORDS_SLACK
+        return 0 < live < live_before / 4 and disks.state_bytes() < RECORDS_FACTOR * live + RECORDS_SLACK + FILE_SLACK
 
     delete_all(disks)
     if disks.cluster.has_edition:
