@@ -224,7 +224,7 @@ class PythonEtcd3(Suite):
         ("reads without a quorum", ("get_key_serializable", "get_prefix_serializable")),
         ("a cluster of its own", ("member_list", "user_pwd_auth")),
     )
-    packages = ("protobuf==3.20.3", "tenacity==6.3.1", "pytest==7.4.4", "hypothesis==5.41.2", "mock==5.1.0")
+    packages = ("protobuf==3.20.3", "tenacity==6.3.1", "pytest==9.2.0", "hypothesis==6.187.2", "mock==5.1.0")
 
     def install(self):
         # Its tests compare what both see.
@@ -245,6 +245,8 @@ class PythonEtcd3(Suite):
         report = f"{cluster.path}/report.xml"
         unwanted = [f"not test_{test}" for _, tests in self.left_out for test in tests]
         options = ["-p", "no:cacheprovider", f"--junitxml={report}", "-k", " and ".join(unwanted)]
+        # The tests share a fixture between their examples, which this plugin would refuse.
+        options += ["-p", "no:hypothesispytest"]
         command = [self.python, "-m", "pytest", *options, "tests/test_etcd3.py"]
         sources = self.folder / f"etcd3-{self.version}"
         replace(sources / "etcd3/client.py", r"port=\d+", f"port={address.rpartition(':')[2]}")
