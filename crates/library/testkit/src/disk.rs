@@ -53,6 +53,9 @@ struct State {
     counters: Counters,
     failing_syncs: BTreeMap<String, Failure>,
     failing_reads: BTreeSet<String>,
+    /// The file from whose next read on all reads fail, and whether that read has come.
+    first_unreadable: Option<String>,
+    is_unreadable: bool,
     /// How many syncs will succeed before one fails; `None` if none will fail. `reads_left` is the same for reads.
     syncs_left: Option<u64>,
     reads_left: Option<u64>,
@@ -160,6 +163,11 @@ impl MemoryDisk {
         self.lock_state().failing_reads.insert(file.to_owned());
     }
 
+    /// Makes the next read of `file` fail, and all later reads of any file, until the machine is restarted.
+    pub fn fail_reads_from(&self, file: &str) {
+        self.lock_state().first_unreadable = Some(file.to_owned());
+    }
+
     /// Makes a sync of any file or of the directory fail, after `syncs` that succeed.
     pub fn fail_sync_after(&self, syncs: u64) {
         self.lock_state().syncs_left = Some(syncs);
@@ -254,6 +262,8 @@ impl State {
         self.locks.clear();
         self.failing_syncs.clear();
         self.failing_reads.clear();
+        self.first_unreadable = None;
+        self.is_unreadable = false;
         self.syncs_left = None;
         self.reads_left = None;
         self.stop_at = None;
@@ -323,7 +333,8 @@ impl State {
 
     /// Whether an error was injected for this read.
     fn read_fails(&mut self, file: &str) -> bool {
-        let fails = self.failing_reads.remove(file) | is_over(&mut self.reads_left);
+        self.is_unreadable |= self.first_unreadable.as_deref() == Some(file);
+        let fails = self.failing_reads.remove(file) | is_over(&mut self.reads_left) | self.is_unreadable;
         self.failures += u64::from(fails);
         fails
     }

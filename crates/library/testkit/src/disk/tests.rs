@@ -147,6 +147,17 @@ fn a_sync_and_a_read_of_anything_fail_in_their_turn_and_once() {
 }
 
 #[test]
+fn a_disk_that_stops_reading_at_one_file_reads_no_other_until_a_restart() {
+    let mut disk = disk_with("a", 512);
+    disk.create("b").unwrap().write_at(0, &[2]).unwrap();
+    let read = |disk: &MemoryDisk, name| disk.open(name).unwrap().read_at(0, &mut [0]).is_ok();
+    disk.fail_reads_from("b");
+    assert_eq!(["a", "b", "a", "b"].map(|name| read(&disk, name)), [true, false, false, false]);
+    disk.restart();
+    assert!(read(&disk, "b") && read(&disk, "a"));
+}
+
+#[test]
 fn a_restart_loses_nothing_and_saves_nothing() {
     let mut disk = disk_with("a", 512);
     disk.open("a").unwrap().write_at(0, &[2; 512]).unwrap();
