@@ -11,6 +11,7 @@ mod model;
 mod prefixes;
 mod restore;
 mod roster;
+mod self_reports;
 mod shares;
 mod specification;
 mod timers;
@@ -24,6 +25,7 @@ pub(crate) use history::{Change, Changes, History};
 pub(crate) use model::Proposal;
 use model::{Model, Switch};
 pub(crate) use restore::check_first_state;
+pub(crate) use self_reports::SelfReports;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use synod_handover::StateName;
@@ -77,15 +79,20 @@ pub enum Rule {
     /// An undo needs votes, and gives each key what a model of the whole history says. An erased value leaves the
     /// state, and under the edition the disks.
     Undo,
-    /// A client is charged only for its own changes, and is refused exactly when they have filled a budget.
+    /// An account is charged only for its own changes, its charges tell nothing about the values of others, and its
+    /// clients are refused exactly when they have filled a budget.
     Budgets,
     /// Under the edition, a batch postpones exactly the requests of clients that have had their share of large results.
     Shares,
     /// Below a declared prefix a client stores exactly the values that name the accepted generation, and after a
     /// restore none until the owner declares again. Only the undo of its first declaration ends a rule.
     Encryption,
-    /// On handover connections, each key of a member gets answers up to its allowances, and then has to wait.
+    /// Each member gets answers and has requests taken up to its allowances, and then has to wait.
     Allowances,
+    /// A replica says that it is catching up exactly when it lags, and names the allowances for which a peer waits.
+    SelfReports,
+    /// A start during which the disk stops reading deletes no file that a good start keeps.
+    FailedReads,
     /// Nothing panics, and what a correct replica writes or sends can be read.
     Assertions,
     /// Each epoch is a run of the specification that is proved, and begins with the state that the link names.

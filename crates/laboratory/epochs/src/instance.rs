@@ -2,7 +2,9 @@
 //!
 //! So only this module is compiled once for each protocol. Messages and records cross it as bytes.
 
+use crate::checker::{SelfReports, Verdict, Violation};
 use bytes::Bytes;
+use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -49,6 +51,8 @@ pub(crate) enum Output {
     Begun,
     /// Traced events, to be checked against the specification.
     Traced(Vec<Event>),
+    /// The observer of the process has found this in the step.
+    Broken(Violation),
     Log(LogCommand),
     Send {
         to: Target,
@@ -96,6 +100,15 @@ pub(crate) trait Instance {
     fn visible(&mut self) -> Seq;
     /// How many commands to the log were given.
     fn commanded(&self) -> u64;
+    /// The process, if it is a correct replica of PBFT or of a protocol that is built on it.
+    fn pbft(&self) -> Option<&pbft::Replica>;
+}
+
+/// A checker that needs to know the messages of a protocol. It sees each step before any effect waits for the log.
+pub(crate) trait Observer<P: Process> {
+    /// `now` is in microseconds.
+    fn before_step(&mut self, input: &Input<P>, now: u64);
+    fn after_step(&mut self, process: &P, effects: &[Effect<P>]) -> Verdict;
 }
 
 /// Decodes and verifies what has arrived.
@@ -124,20 +137,25 @@ pub(crate) fn create(
         Protocol::ByzantinePaxos => byzantine_paxos::config(scope, parameters, signer.clone()),
         Protocol::Paxos | Protocol::GuardedPaxos => {
             let config = paxos::Config::of(scope, parameters, signer).with_history(history);
-            return Driven::boxed(paxos::Replica::new(config), cluster, origin);
+            return Driven::boxed(paxos::Replica::new(config), None, cluster, origin);
         }
     };
     let config = config.with_history(history).with_replica_clients(cluster.contents().replica_clients());
     let replica =
         pbft::Replica::new(config.within(cluster.contents().edition().map(|_| pbft::ByteBounds::of(&parameters))));
-    let Some(attack) = attack else { return Driven::boxed(replica, cluster, origin) };
+    let Some(attack) = attack else {
+        return Driven::boxed(replica, Some(Box::new(SelfReports::new(cluster))), cluster, origin);
+    };
     let nobody = ByzantineReplicas::new(scope.domain, scope.membership);
-    Driven::boxed(Corrupted::new(id, nobody, replica, signer, attack.adversary()), cluster, origin)
+    Driven::boxed(Corrupted::new(id, nobody, replica, signer, attack.adversary()), None, cluster, origin)
 }
 
 struct Driven<P: Process> {
     driver: Driver<P>,
+    observer: Option<Box<dyn Observer<P>>>,
     scope: Scope,
+    /// The time of the current step, in microseconds.
+    now: u64,
     /// The first input, until it is given.
     first: Option<Input<P>>,
     /// The ticket of each timer that is armed.
@@ -146,7 +164,12 @@ struct Driven<P: Process> {
 }
 
 impl<P: Process> Driven<P> {
-    fn boxed(mut process: P, cluster: &Cluster, origin: Origin) -> Option<Box<dyn Instance>> {
+    fn boxed(
+        mut process: P,
+        observer: Option<Box<dyn Observer<P>>>,
+        cluster: &Cluster,
+        origin: Origin,
+    ) -> Option<Box<dyn Instance>> {
         let scope = *cluster.scope();
         let Origin { start, nonce, memory, records, executed, state } = origin;
         if matches!(start, Start::Resumed(memory) if !process.resume(memory, nonce)) {
@@ -157,7 +180,7 @@ impl<P: Process> Driven<P> {
         let mut driver = Driver::new(process, cluster.start(), &Recovered { records: &records, executed, memory });
         driver.begin_trace();
         let first = Some(Input::Start { records, executed, state });
-        Some(Box::new(Self { driver, scope, first, timers: BTreeMap::new(), tickets: 0 }))
+        Some(Box::new(Self { driver, observer, scope, now: 0, first, timers: BTreeMap::new(), tickets: 0 }))
     }
 
     fn take(&mut self, stimulus: Stimulus, referee: &Referee) -> Option<Vec<Output>> {
@@ -191,8 +214,17 @@ impl<P: Process> Driven<P> {
     fn feed(&mut self, input: Option<Input<P>>) -> Vec<Output> {
         let Some(input) = input else { return Vec::new() };
         let mut outbox = Outbox::default();
+        if let Some(observer) = &mut self.observer {
+            observer.before_step(&input, self.now);
+        }
         let news = self.driver.step(input, &mut outbox);
-        let mut outputs = Vec::from_iter(news.has_forgotten.then_some(Output::Marker(Memory::Lost)));
+        let mut outputs = Vec::new();
+        if let Some(observer) = &mut self.observer
+            && let Err(violation) = observer.after_step(self.driver.process(), outbox.effects())
+        {
+            outputs.push(Output::Broken(violation));
+        }
+        outputs.extend(news.has_forgotten.then_some(Output::Marker(Memory::Lost)));
         outputs.extend(news.has_begun.then_some(Output::Begun));
         for effect in outbox.take() {
             outputs.extend(self.driver.admit(effect).and_then(|output| self.translate(output)));
@@ -230,7 +262,8 @@ impl<P: Process> Driven<P> {
 
 impl<P: Process> Instance for Driven<P> {
     fn step(&mut self, stimulus: Stimulus, now: u64, referee: &Referee) -> Option<Vec<Output>> {
-        self.driver.set_time(std::time::Duration::from_micros(now));
+        self.now = now;
+        self.driver.set_time(Duration::from_micros(now));
         let mut outputs = self.take(stimulus, referee)?;
         // Nothing counts before the log is durable, so the events may come before the effects.
         outputs.insert(0, Output::Traced(self.driver.take_trace()));
@@ -261,5 +294,9 @@ impl<P: Process> Instance for Driven<P> {
 
     fn commanded(&self) -> u64 {
         self.driver.gate().commanded()
+    }
+
+    fn pbft(&self) -> Option<&pbft::Replica> {
+        (self.driver.process() as &dyn Any).downcast_ref()
     }
 }

@@ -165,7 +165,8 @@ pub(crate) struct Plan {
     pub(crate) shapes: Vec<Shape>,
     pub(crate) service: Service,
     /// Whether the cluster begins as the manual recommends: with etcd's data model, speculation, joint governance and a
-    /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition.
+    /// retention. Most of its replicas keep the state on disk. Some such clusters lack the edition, or get the
+    /// retention only with their first change.
     pub(crate) is_recommended: bool,
     /// Whether the thief draws on the account of the tenant.
     has_shared_account: bool,
@@ -185,7 +186,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    pub(crate) fn draw(dice: &mut Dice) -> Self {
+    pub(crate) fn draw(seed: u64, dice: &mut Dice) -> Self {
         let has_liars = dice.percent(55);
         let all = &[
             Protocol::Pbft,
@@ -230,7 +231,7 @@ impl Plan {
             plan.fill(&mut shape, dice);
             plan.shapes.push(shape.clone());
         }
-        plan.draw_retention(dice);
+        plan.draw_retention(seed, dice);
         plan.draw_edition(dice);
         if has_liars {
             // The traitor's host comes first, before other liars can use up the faults of an epoch.

@@ -9,6 +9,7 @@ mod clients;
 mod clocks;
 mod driver;
 mod erasures;
+mod failed_reads;
 mod faults;
 mod floods;
 mod handover;
@@ -147,6 +148,8 @@ enum Event {
 pub(crate) struct World {
     seed: u64,
     dice: Dice,
+    /// For trials that leave the run as it is. So a change of these trials moves no seed.
+    trial_dice: Dice,
     plan: Plan,
     referee: Referee,
     now: u64,
@@ -187,7 +190,7 @@ fn epoch_of(chain: &Chain) -> usize {
 impl World {
     pub(crate) fn new(seed: u64, preferred_attack: Option<&'static str>) -> Self {
         let mut dice = Dice::new(seed);
-        let plan = Plan::draw(&mut dice);
+        let plan = Plan::draw(seed, &mut dice);
         let chain = Chain::new(plan.first());
         // A position has the same symbolic key in all epochs, so only the epoch in a statement tells them apart.
         let positions = Membership::new(16, Faults::Crash(0)).expect("that is a membership");
@@ -207,6 +210,7 @@ impl World {
             backups: Backups::default(),
             checker: Checker::new(&plan, chain.current()),
             dice,
+            trial_dice: Dice::new(!seed),
             plan,
             referee,
             now: 0,
@@ -322,7 +326,10 @@ impl World {
             Event::Arrive { from, to: End::Host(host), epoch, frame } => self.on_frame(host, from, epoch, frame),
             Event::Arrive { from, to: End::Client(client), epoch, frame } => self.on_answer(client, from, epoch, frame),
             Event::Chore { host, instance, chore } => self.on_chore(host, instance, chore),
-            Event::Boot(host) => self.boot(host),
+            Event::Boot(host) => {
+                self.perhaps_try_failed_reads(host)?;
+                self.boot(host)
+            }
             Event::Adopt(host) => self.adopt(host),
             Event::Poll(host) => {
                 if self.hosts[host].process.as_ref().is_some_and(|process| process.polls_at == self.now) {

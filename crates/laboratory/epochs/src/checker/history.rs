@@ -3,12 +3,16 @@
 //! * `reference` executes each agreed batch once more, and shows the store after each operation. The replicas must
 //!   have its results and its states, so what holds for the reference holds for them.
 //! * `changes` is the model: all changes of keys and users, with the authors that they must have.
-//! * `log` follows the records, the seals and the cluster's clock, and `budgets` the accounts.
+//! * `log` follows the records, the seals and the cluster's clock.
+//! * `accounts` says who pays for a client. `budgets` bounds what each account is charged, and `charges` what a single
+//!   operation costs.
 //! * `undo` follows the undos and the erasures. `coverage` says what an undo has to write, and `without_thief` what the
 //!   other clients must have afterwards.
 
+mod accounts;
 mod budgets;
 mod changes;
+mod charges;
 mod coverage;
 mod log;
 mod reference;
@@ -19,9 +23,11 @@ pub(crate) use changes::{Change, Changes};
 
 use super::{Verdict, Violation, ensure};
 use crate::plan::{Plan, THIEF, client_id};
+use accounts::Accounts;
 use budgets::Budgets;
 use changes::Made;
-use log::Log;
+use charges::{Alone, check_without_accounts};
+use log::{Log, Move};
 use reference::{Applied, Reference};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -61,8 +67,14 @@ pub(super) struct Agreed<'a> {
 }
 
 impl Agreed<'_> {
-    fn has_request_of(&self, plan: &Plan, account: ClientId) -> bool {
-        self.batch.requests().iter().any(|request| plan.account_of(request.key().client) == account)
+    /// Whether the batch has a request of a client for which this account pays, or has paid.
+    fn has_request_of(&self, plan: &Plan, accounts: &Accounts, account: ClientId) -> bool {
+        self.batch.requests().iter().any(|request| accounts.has_paid_for(plan, account, request.key().client))
+    }
+
+    /// The position of a request in the batch.
+    fn position(&self, key: RequestKey) -> Option<usize> {
+        self.batch.requests().iter().position(|request| request.key() == key)
     }
 }
 
@@ -124,12 +136,19 @@ impl History {
     pub(super) fn execute(&mut self, plan: &Plan, agreed: &Agreed<'_>) -> Result<Undone, Violation> {
         let &Agreed { epoch, seq, .. } = agreed;
         let was_undoing = self.is_undoing();
+        let lacks_accounts = plan.service.is_etcd(plan.shapes[epoch].service) && !plan.can_undo(epoch);
+        let bytes_before = if lacks_accounts { self.reference.used_bytes() } else { None };
         let applied = self.reference.execute(plan, agreed)?;
         let mut undone = Undone::new();
         let news = self.log.read(plan, agreed, &self.reference, self.begun_ms[&seq])?;
         let mut changes = Vec::new();
         let ended = self.undos.ended;
+        let mut moves = news.moves().into_iter().peekable();
+        let mut last_made = Made::default();
         for applied in &applied {
+            while let Some(it) = moves.next_if(|it| agreed.position(it.vote) < agreed.position(applied.request)) {
+                self.join(plan, &it);
+            }
             // Within the batch that sets a budget, either the old or the new one holds.
             if news.budget_changes().all(|(client, _)| plan.account_of(client) != plan.account_of(applied.author)) {
                 self.budgets.check_answer(plan, epoch, applied, &self.changes, &self.log)?;
@@ -138,8 +157,17 @@ impl History {
             changes.extend(made.changes.iter().cloned());
             if applied.history_request().is_some() {
                 undone.entry(applied.request).or_default().push(made);
+            } else {
+                last_made = made;
             }
         }
+        for it in moves {
+            self.join(plan, &it);
+        }
+        let alone = match applied.as_slice() {
+            [only] if agreed.batch.requests().len() == 1 => Some((only, &last_made)),
+            _ => None,
+        };
         news.check_lists(&changes)?;
         for (client, change) in news.budget_changes() {
             self.budgets.set(plan, epoch, client, change);
@@ -149,9 +177,23 @@ impl History {
         self.expiries.extend(news.has_expiry.then_some(seq));
         self.undos.check_erasures(seq, &self.changes, &self.reference)?;
         if plan.can_undo(epoch) {
+            let before = self.budgets.accounts().map(<[_]>::to_vec);
             self.budgets.check_accounts(plan, agreed, &applied, &self.changes, &self.log, &self.reference)?;
             self.changes.refunds.clear();
-            self.budgets.check_room(plan, agreed, &changes, &self.reference)?;
+            self.budgets.check_room(plan, agreed, &self.changes, &changes, &self.reference)?;
+            // While expired records are left, each put removes some, and their writers get those bytes back.
+            if let (Some((applied, made)), Some(before), false) = (alone, before, self.log.was_busy) {
+                let after = self.budgets.accounts().unwrap_or_default();
+                let alone = Alone { applied, made, before: &before, after };
+                self.events.extend(alone.check_replaced_value(&self.changes)?);
+                if plan.shapes[epoch].government.has_newest_edition() {
+                    self.events.extend(alone.check_expiry()?);
+                }
+            }
+        } else if let Some((applied, made)) = alone
+            && let Some((before, after)) = bytes_before.zip(self.reference.used_bytes())
+        {
+            self.events.extend(check_without_accounts(applied, made, [before, after])?);
         }
         if self.reference.epoch() > epoch {
             self.changes.begin_epoch(plan, epoch + 1, &self.reference);
@@ -161,13 +203,20 @@ impl History {
         Ok(undone)
     }
 
+    fn join(&mut self, plan: &Plan, it: &Move) {
+        if self.changes.accounts.of(plan, it.client) != it.account {
+            self.changes.accounts.join(it.client, it.account);
+            self.events.push("moves to another account");
+        }
+    }
+
     /// Follows one operation in the model.
     fn follow(&mut self, plan: &Plan, agreed: &Agreed<'_>, applied: &Applied) -> Result<Made, Violation> {
         let government = &plan.shapes[agreed.epoch].government;
         let request = if plan.can_undo(agreed.epoch) { applied.history_request() } else { None };
         let Some(request) = request else {
             self.check_password(applied)?;
-            let made = self.changes.follow(government, applied);
+            let made = self.changes.follow(plan, government, applied);
             if government.edition.is_some() && plan.can_undo(agreed.epoch) {
                 self.undos.without_thief.follow(applied, &made);
             }
@@ -180,11 +229,11 @@ impl History {
             self.events.push("undos and erasures refused for want of votes");
         } else if let HistoryRequest::Erase { key, revision } = request {
             self.undos.erase(&mut self.changes, key, revision, answer)?;
-        } else if self.undos.admit(plan, &mut self.changes, &self.log, government, applied)? {
+        } else if self.undos.admit(&mut self.changes, &self.log, government, applied)? {
             self.steps.insert(agreed.seq);
-            return self.undos.step(&mut self.changes, government, applied);
+            return self.undos.step(plan, &mut self.changes, government, applied);
         }
-        let made = self.changes.follow(government, applied);
+        let made = self.changes.follow(plan, government, applied);
         ensure!(made.changes.is_empty(), Undo, "keys change without an undo: {:?}", made.changes);
         Ok(made)
     }

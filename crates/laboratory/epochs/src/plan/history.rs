@@ -16,15 +16,20 @@ const ACCOUNT: &str = "shop";
 const SHARED: Budget = Budget { live_bytes: 30_000, history_bytes: 150_000 };
 /// The retentions, in seconds of the replicas' clocks. A run lasts for several of them.
 const SECONDS: [u64; 3] = [5, 10, 20];
+/// In one of so many seeds, a recommended cluster has an epoch without a retention, and so without accounts.
+const LATE_SEEDS: u64 = 7;
 
 impl Plan {
     /// Gives the cluster a retention from some epoch on, if it governs jointly to the end. No successor drops it.
-    pub(super) fn draw_retention(&mut self, dice: &mut Dice) {
+    pub(super) fn draw_retention(&mut self, seed: u64, dice: &mut Dice) {
         let joint = self.shapes.iter().rev().take_while(|shape| shape.government.is_joint()).count();
         if joint == 0 || !(self.is_recommended || dice.percent(85)) {
             return;
         }
-        let adoption = if self.is_recommended { 0 } else { self.shapes.len() - 1 - dice.below(joint) };
+        let adoption = match self.is_recommended {
+            true => usize::from(seed.is_multiple_of(LATE_SEEDS)),
+            false => self.shapes.len() - 1 - dice.below(joint),
+        };
         let tight = Budget { live_bytes: 8_000, history_bytes: dice.pick(&[25_000, 60_000, 150_000]) };
         // Only etcd's data model says why it refuses. Elsewhere a client at its budget would seem to lack a right.
         let is_tight_for_all = self.service.is_etcd(self.shapes[adoption].service) && dice.percent(25);
@@ -60,7 +65,7 @@ impl Plan {
                 government.edition = Some(if epoch >= newest_from { Edition::NEWEST } else { Edition::E2027 });
             }
         }
-        if self.is_recommended && newest_from == 0 && dice.percent(50) {
+        if self.is_recommended && newest_from == 0 && self.can_undo(0) && dice.percent(50) {
             self.share_account();
         }
     }
@@ -77,7 +82,15 @@ impl Plan {
         }
     }
 
-    /// The id of the account that pays for a client.
+    /// The rights with which the operators move the tenant to a new account in this epoch. None if it shares its
+    /// account with the thief, or the edition has no accounts.
+    pub(crate) fn tenants_rights_in(&self, epoch: usize, account: String) -> Option<Rights> {
+        let has_accounts = self.can_undo(epoch) && self.shapes[epoch].government.has_newest_edition();
+        let rights = Rights { account: Some(account), budget: Some(AMPLE), ..Rights::full() };
+        (has_accounts && !self.has_shared_account).then_some(rights)
+    }
+
+    /// The id of the account that pays for a client, unless a vote has moved that client.
     pub(crate) fn account_of(&self, client: ClientId) -> ClientId {
         let is_sharer = self.has_shared_account && number(client).is_some_and(|client| SHARERS.contains(&client));
         if is_sharer { account_id(ACCOUNT) } else { client }

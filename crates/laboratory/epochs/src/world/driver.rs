@@ -101,7 +101,7 @@ impl World {
         let Some(outputs) = running.instance.step(stimulus, self.now, &self.referee) else { return Ok(false) };
         let epoch = running.epoch;
         for output in outputs {
-            if !matches!(output, Output::Traced(_)) && !self.survives_effect(host) {
+            if !matches!(output, Output::Traced(_) | Output::Broken(_)) && !self.survives_effect(host) {
                 break;
             }
             self.perform(host, epoch, output)?;
@@ -121,6 +121,7 @@ impl World {
                     self.checker.specification.observe(epoch, Observation::Traced { at: id, event })?;
                 }
             }
+            Output::Broken((rule, sentence)) => return Err((rule, format!("host {host}: {sentence}"))),
             Output::Marker(memory) => {
                 self.hosts[host].memory = memory;
                 if memory == Memory::Kept {

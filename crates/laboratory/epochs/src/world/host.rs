@@ -331,8 +331,12 @@ impl World {
         let is_correct = self.is_correct(host);
         let Some(process) = self.hosts[host].process.as_mut().filter(|it| it.running.is_none()) else { return Ok(()) };
         let Some((seq, state)) = process.coordinator.take_fetched() else {
-            let kept = process.coordinator.partly_fetched().map_or(Ok(()), |it| process.saver.keep_partly_fetched(it));
-            return kept.or_else(|error| self.on_disk_error(host, &error));
+            let Some(part) = process.coordinator.partly_fetched() else { return Ok(()) };
+            return match process.saver.keep_partly_fetched(part) {
+                // A crash seldom comes in the middle of a fetch.
+                Ok(()) => self.perhaps_try_failed_reads(host),
+                Err(error) => self.on_disk_error(host, &error),
+            };
         };
         if is_correct {
             self.checker.believes(host, seq, state.root())?;

@@ -22,6 +22,8 @@ const LAST_TURNS: u32 = 30;
 /// Bytes of an ordinary value, and of one with which the thief fills its budgets.
 pub(super) const SHORT: usize = 20;
 pub(super) const LONG: usize = 1500;
+/// The tenant moves between accounts in one of so many seeds.
+const MOVING_SEEDS: u64 = 3;
 const ROOT: &str = "root";
 
 /// How far the parties are.
@@ -55,6 +57,7 @@ impl World {
             self.go_on_with_trap();
         }
         match self.dice.below(100) {
+            0..10 if self.has_store_without_accounts(epoch) => self.update_long_value(),
             _ if !self.plan.can_undo(epoch) => {}
             _ if self.theft.is_over() && self.plan.shapes[epoch].government.edition.is_some() => {}
             _ if self.theft.is_over() => self.clean_up(),
@@ -64,8 +67,33 @@ impl World {
             55..70 => self.respond(),
             70..85 => self.lay_trap(),
             85..91 if self.plan.service.has_declarations(self.plan.shapes[epoch].service) => self.seize_prefix(),
+            91..96 if self.seed.is_multiple_of(MOVING_SEEDS) => self.move_tenant(epoch),
             _ => {}
         }
+    }
+
+    /// Whether an epoch keeps deltas as far as its edition goes, and has no retention yet.
+    fn has_store_without_accounts(&self, epoch: usize) -> bool {
+        let shape = &self.plan.shapes[epoch];
+        self.plan.service.is_etcd(shape.service) && shape.government.has_newest_edition() && !self.plan.can_undo(epoch)
+    }
+
+    /// The tenant replaces a long value of its own by a like one.
+    fn update_long_value(&mut self) {
+        let put = self.put("t".into(), LONG, LeaseId::NONE);
+        self.call(TENANT, vec![put]);
+    }
+
+    /// The tenant updates a value or takes a short lease, and the operators move it to a new account.
+    fn move_tenant(&mut self, epoch: usize) {
+        let Some(rights) = self.plan.tenants_rights_in(epoch, format!("till-{}", self.now)) else { return };
+        if self.dice.percent(70) {
+            self.update_long_value();
+        } else {
+            let id = draw_lease(&mut self.dice);
+            self.call(TENANT, vec![Operation::LeaseGrant { id, ttl: Seconds::new(2) }]);
+        }
+        self.decide(&Action::Grant { client: client_id(TENANT), rights });
     }
 
     pub(super) fn changes(&self) -> &Changes {

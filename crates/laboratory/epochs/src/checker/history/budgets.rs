@@ -58,6 +58,11 @@ impl Budgets {
         Some(format!("all records have expired, and {} is still charged {history_bytes} bytes of history", client.name))
     }
 
+    /// The accounts after the last batch under the retention.
+    pub(super) fn accounts(&self) -> Option<&[Account]> {
+        self.accounts.as_deref()
+    }
+
     fn budget(&self, plan: &Plan, epoch: usize, client: usize) -> Option<Budget> {
         self.voted.get(&plan.account_of(client_id(client))).copied().or(plan.budget(epoch, client))
     }
@@ -99,7 +104,7 @@ impl Budgets {
                 let used = Budget { live_bytes: live.used_bytes, history_bytes: history.used_bytes };
                 Bounds { least: used, most: used, displaced_bytes: 0 }
             }
-            _ => Bounds::of(plan, plan.account_of(applied.author), changes, log),
+            _ => Bounds::of(plan, changes.accounts.of(plan, applied.author), changes, log),
         };
         if applied.answer() == Some(Answer::Refused(Error::NoSpace)) {
             let operation = applied.etcd_request().map(|request| request.operation);
@@ -143,8 +148,8 @@ impl Budgets {
         };
         accounts.retain(Account::is_charged);
         let charged = accounts.iter().map(|account| ClientId::new(account.client.key));
-        for client in log.entries.keys().map(|client| plan.account_of(*client)).chain(charged).collect::<BTreeSet<_>>()
-        {
+        let payers = log.entries.keys().map(|client| changes.accounts.of(plan, *client));
+        for client in payers.chain(changes.all().filter_map(|it| it.account)).chain(charged).collect::<BTreeSet<_>>() {
             let used = used(&accounts, client);
             let Bounds { least, most, .. } = Bounds::of(plan, client, changes, log);
             let is_right = (least.live_bytes..=most.live_bytes).contains(&used.live_bytes)
@@ -152,15 +157,9 @@ impl Budgets {
             ensure!(is_right, Budgets, "{client} is charged {used:?}, which is not between {least:?} and {most:?}");
         }
         self.check_refunds(plan, agreed, changes, log, &accounts)?;
-        // While expired records are left, each put removes some, and their writers get those bytes back.
-        if let [only] = applied
-            && !log.was_busy
-        {
-            self.check_whole_value(plan, agreed, only, changes, &accounts)?;
-        }
         self.events.extend(accounts.iter().any(Account::is_shared).then_some("batches with a shared account"));
         self.accounts = Some(accounts);
-        let after = reference.used_bytes();
+        let after = reference.used_bytes().expect("the tenant is served");
         let before = self.used_bytes.replace(after).unwrap_or(after);
         let is_cleaning = |applied: &Applied| {
             matches!(applied.etcd_request().map(|it| it.operation), Some(Operation::Compact { .. } | Operation::Sweep))
@@ -193,7 +192,7 @@ impl Budgets {
         for (writer, bytes) in due {
             let before = used(self.accounts.as_deref().unwrap_or_default(), writer);
             let after = used(accounts, writer);
-            if !agreed.has_request_of(plan, writer) && after.live_bytes == before.live_bytes {
+            if !agreed.has_request_of(plan, &changes.accounts, writer) && after.live_bytes == before.live_bytes {
                 let is_refunded = after.history_bytes + bytes <= before.history_bytes;
                 ensure!(is_refunded, Budgets, "{writer} is owed {bytes} bytes, and goes from {before:?} to {after:?}");
                 self.events.push("refunds for displaced values");
@@ -202,38 +201,12 @@ impl Budgets {
         Ok(())
     }
 
-    /// Checks that a value which a put of another account has replaced is charged in full, so that the charge tells
-    /// nothing about that put. The bounds are too wide for this, too, so the put has to be alone in its batch.
-    fn check_whole_value(
-        &mut self,
-        plan: &Plan,
-        agreed: &Agreed<'_>,
-        only: &Applied,
-        changes: &Changes,
-        accounts: &[Account],
-    ) -> Verdict {
-        let Some(Operation::Put(put)) = only.etcd_request().map(|request| request.operation) else { return Ok(()) };
-        let Some([.., old, new]) = changes.keys.get(&put.key).map(Vec::as_slice) else { return Ok(()) };
-        let is_written = matches!(only.answer(), Some(Answer::Put(_))) && new.has_edition;
-        let Some(writer) = old.client() else { return Ok(()) };
-        let Some(before) = self.accounts.as_deref() else { return Ok(()) };
-        let account = plan.account_of(writer);
-        let is_foreign = account != plan.account_of(only.author);
-        if !is_written || !is_foreign || agreed.batch.requests().len() > 1 {
-            return Ok(());
-        }
-        let charged = used(accounts, account).history_bytes.saturating_sub(used(before, account).history_bytes);
-        let bytes = new.replaced_bytes.unwrap_or(0) as u64;
-        ensure!(charged >= bytes, Budgets, "another account replaces {bytes} bytes of {writer}, which pays {charged}");
-        self.events.push("values replaced by another account");
-        Ok(())
-    }
-
     /// Checks that no client has lost room through a batch in which others have `made` these changes.
     pub(super) fn check_room(
         &mut self,
         plan: &Plan,
         agreed: &Agreed<'_>,
+        changes: &Changes,
         made: &[Change],
         reference: &Reference,
     ) -> Verdict {
@@ -244,12 +217,12 @@ impl Budgets {
         }
         for after in &usages {
             let client = ClientId::new(after.client.key);
+            let account = changes.accounts.of(plan, client);
             // A key that goes with a lease which nobody else has touched is the client's own doing.
-            let is_own = |change: &Change| change.displacer(plan, client).is_none();
-            let account = plan.account_of(client);
-            let is_of_account = |change: &Change| change.client().map(|it| plan.account_of(it)) == Some(account);
+            let is_own = |change: &Change| change.displacer(client, account).is_none();
+            let is_of_account = |change: &Change| change.account == Some(account);
             let is_shared_doing = account != client && made.iter().any(is_of_account);
-            if agreed.has_request_of(plan, account) || made.iter().any(is_own) || is_shared_doing {
+            if agreed.has_request_of(plan, &changes.accounts, account) || made.iter().any(is_own) || is_shared_doing {
                 continue;
             }
             let has_same_budget = |before: &&Usage| before.live.budget_bytes == after.live.budget_bytes;
@@ -271,7 +244,7 @@ impl Budgets {
 }
 
 /// What these accounts charge a client.
-fn used(accounts: &[Account], client: ClientId) -> Budget {
+pub(super) fn used(accounts: &[Account], client: ClientId) -> Budget {
     let account = accounts.iter().find(|account| account.client.key == *client.as_bytes());
     let [live_bytes, history_bytes] = account.map_or([0, 0], |it| [it.live_bytes, it.history_bytes]);
     Budget { live_bytes, history_bytes }
@@ -279,17 +252,16 @@ fn used(accounts: &[Account], client: ClientId) -> Budget {
 
 impl Bounds {
     fn of(plan: &Plan, account: ClientId, changes: &Changes, log: &Log) -> Self {
-        let is_own = |client: ClientId| plan.account_of(client) == account;
-        let current = changes.latest().filter(|change| change.client().is_some_and(is_own));
+        let current = changes.latest().filter(|change| change.account == Some(account));
         let values: Vec<u64> = current.filter_map(|change| Some(change.held.as_ref()?.value.len() as u64)).collect();
-        let leases = changes.leases.values().filter(|lease| lease.granted.is_some_and(|it| is_own(it.client))).count();
+        let leases = changes.leases.values().filter(|lease| lease.account == Some(account)).count();
         let mut least = Budget { live_bytes: values.iter().sum(), history_bytes: 0 };
         let mut most = Budget {
             live_bytes: least.live_bytes + (values.len() + leases) as u64 * LIVE_BYTES,
             history_bytes: log
                 .entries
                 .iter()
-                .filter(|(client, _)| is_own(**client))
+                .filter(|(client, _)| changes.accounts.has_paid_for(plan, account, **client))
                 .map(|(_, it)| it * ENTRY_BYTES)
                 .sum(),
         };
@@ -300,17 +272,20 @@ impl Bounds {
             let put = &pair[0];
             let change = &pair[1];
             let replaced_bytes = change.replaced_bytes.unwrap_or(0) as u64;
-            let payer = match change.has_edition {
-                true if change.is_released => Some(OPERATORS),
-                true => put.client(),
-                false => change.client(),
+            let (payer, paying_account) = match change.has_edition {
+                true if change.is_released => (Some(OPERATORS), Some(OPERATORS)),
+                true => (put.client(), put.account),
+                false => (change.client(), change.account),
             };
-            let Some(payer) = payer.filter(|payer| is_own(*payer)) else { continue };
+            let Some(payer) = payer else { continue };
+            if paying_account != Some(account) {
+                continue;
+            }
             most.history_bytes += replaced_bytes + if change.is_released { ENTRY_BYTES } else { 0 };
-            let may_be_delta = change.may_shrink && change.client().is_some_and(is_own) && !change.is_released;
+            let may_be_delta = change.may_shrink && change.account == Some(account) && !change.is_released;
             if change.revision > expired && !(change.has_edition && put.is_erased) && !may_be_delta {
                 least.history_bytes += replaced_bytes;
-                displaced_bytes += change.displacer(plan, payer).map_or(0, |_| replaced_bytes);
+                displaced_bytes += change.displacer(payer, account).map_or(0, |_| replaced_bytes);
             }
             // When a key from before the retention expires with its lease, the store charges the lease's holder only if
             // that client has an account already. It refunds the deletion in either case.

@@ -1,5 +1,6 @@
 //! The whole history of a store, made by comparing its contents before and after each operation. Nothing expires here.
 
+use super::accounts::Accounts;
 use super::reference::{Applied, Reference};
 use crate::plan::{Government, Plan};
 use bytes::Bytes;
@@ -51,6 +52,8 @@ pub(crate) struct Change {
     pub(crate) held: Option<Held>,
     /// The author; `None` before the retention.
     pub(super) author: Option<Author>,
+    /// The account that the change counts for; `None` before the retention.
+    pub(super) account: Option<ClientId>,
     /// The length of the value that the change has replaced, if the key had one.
     pub(crate) replaced_bytes: Option<usize>,
     pub(super) is_erased: bool,
@@ -80,6 +83,8 @@ pub(super) struct UserChange {
 pub(super) struct Lease {
     /// The grant, if it was made under the retention.
     pub(super) granted: Option<Act>,
+    /// The account that has paid for that grant.
+    pub(super) account: Option<ClientId>,
     /// Under joint governance, the client whose suspension prolongs the lease.
     holder: Option<ClientId>,
     /// How many grants have come before. It tells the lease from a later one with the same id.
@@ -92,6 +97,8 @@ pub(crate) struct Made {
     pub(crate) changes: Vec<Change>,
     /// The leases that have ended.
     pub(crate) ended: Vec<LeaseId>,
+    /// The accounts that have paid for these leases.
+    pub(super) refunded: Vec<ClientId>,
 }
 
 /// A displaced value for which its writer no longer pays, because an undo has released it.
@@ -112,6 +119,7 @@ pub(crate) struct Changes {
     pub(super) keys: BTreeMap<Bytes, Vec<Change>>,
     pub(super) users: Vec<UserChange>,
     pub(super) leases: BTreeMap<LeaseId, Lease>,
+    pub(super) accounts: Accounts,
     grants: u64,
     /// The revision at which the retention has begun for this store.
     pub(super) retained_from: Option<Revision>,
@@ -139,6 +147,7 @@ impl Change {
             key,
             held,
             author,
+            account: None,
             replaced_bytes,
             is_erased,
             has_lost_its_lease,
@@ -151,14 +160,15 @@ impl Change {
     }
 
     /// Under the edition, the client that has displaced the value of `writer` by this change, if another client has.
-    pub(super) fn displacer(&self, plan: &Plan, writer: ClientId) -> Option<ClientId> {
+    /// `account` has paid for that value.
+    pub(super) fn displacer(&self, writer: ClientId, account: ClientId) -> Option<ClientId> {
         let causes = match self.cause {
             Cause::LeaseEnd { granted, attached, revoked_by } => {
                 [revoked_by, granted.map(|it| it.client), attached.map(|it| it.client)]
             }
             Cause::Request | Cause::Expiry { .. } | Cause::Undo(_) => [None; 3],
         };
-        let of_other_account = self.client().filter(|client| plan.account_of(*client) != plan.account_of(writer));
+        let of_other_account = if self.account == Some(account) { None } else { self.client() };
         let displacer = causes.into_iter().flatten().find(|client| *client != writer).or(of_other_account);
         if self.has_edition { displacer } else { None }
     }
@@ -187,6 +197,9 @@ impl Changes {
             self.keys = self.contents.keys.iter().map(|kv| (kv.key.clone(), inherit(kv))).collect();
             self.leases = self.contents.leases.keys().map(|id| (*id, Lease::default())).collect();
         }
+        if plan.sets_rights(epoch) {
+            self.accounts.reset();
+        }
         if plan.can_undo(epoch) && self.retained_from.is_none() {
             self.retained_from = Some(self.contents.revision);
             self.has_unrecorded_history = self.keys.values().any(|changes| changes.len() > 1);
@@ -194,17 +207,19 @@ impl Changes {
     }
 
     /// Takes the contents after an operation, which makes one revision at most.
-    pub(super) fn follow(&mut self, government: &Government, applied: &Applied) -> Made {
+    pub(super) fn follow(&mut self, plan: &Plan, government: &Government, applied: &Applied) -> Made {
         let Some(contents) = applied.contents.clone() else { return Made::default() };
         let before = std::mem::replace(&mut self.contents, contents);
-        let ended = self.follow_leases(government, applied);
+        let sender = self.accounts.of(plan, applied.author);
+        let ended = self.follow_leases(government, applied, sender);
         // The changes of an undo are in the name of the operators, also if it ends a lease.
         let lease = if applied.history_request().is_none() { ended.values().next().copied() } else { None };
         let [old, new] =
             [&before, &self.contents].map(|it| BTreeMap::from_iter(it.keys.iter().map(|kv| (&kv.key, kv))));
         let changed: BTreeSet<&Bytes> =
             old.keys().chain(new.keys()).copied().filter(|it| old.get(it) != new.get(it)).collect();
-        let mut made = Made { changes: Vec::new(), ended: ended.into_keys().collect() };
+        let refunded = ended.values().filter_map(|lease| lease.account).collect();
+        let mut made = Made { changes: Vec::new(), ended: ended.into_keys().collect(), refunded };
         for key in changed {
             let mut change = Change::new(self.contents.revision, key.clone(), new.get(key).copied().map(Held::of));
             change.replaced_bytes = old.get(key).map(|kv| kv.value.len());
@@ -215,6 +230,7 @@ impl Changes {
                     Some(_) => attribute(&mut change, attachment(changes, applied.floor), applied, lease),
                     None => attribute_without_edition(&mut change, changes.last(), applied, lease),
                 });
+                change.account = account_of(&change, changes.last(), applied.author, sender);
             }
             changes.push(change.clone());
             made.changes.push(change);
@@ -226,30 +242,39 @@ impl Changes {
     }
 
     /// An undo frees all writers of the values that this client has displaced so far.
-    pub(super) fn release(&mut self, plan: &Plan, client: ClientId) {
+    pub(super) fn release(&mut self, client: ClientId) {
         for changes in self.keys.values_mut() {
             for index in 1..changes.len() {
-                let Some(writer) = changes[index - 1].client() else { continue };
+                let Some((writer, account)) = changes[index - 1].client().zip(changes[index - 1].account) else {
+                    continue;
+                };
                 let is_erased = changes[index - 1].is_erased;
                 let change = &mut changes[index];
-                if !change.is_released && change.displacer(plan, writer) == Some(client) {
+                if !change.is_released && change.displacer(writer, account) == Some(client) {
                     change.is_released = true;
                     let bytes = if is_erased { 0 } else { change.replaced_bytes.unwrap_or(0) as u64 };
-                    self.refunds.push(Refund { writer: plan.account_of(writer), revision: change.revision, bytes });
+                    self.refunds.push(Refund { writer: account, revision: change.revision, bytes });
                 }
             }
         }
     }
 
-    /// Notes who has been granted a lease or has renewed one. Returns the leases that have ended.
-    fn follow_leases(&mut self, government: &Government, applied: &Applied) -> BTreeMap<LeaseId, Lease> {
+    /// Notes who has been granted a lease or has renewed one. `account` pays for the operation. Returns the leases
+    /// that have ended.
+    fn follow_leases(
+        &mut self,
+        government: &Government,
+        applied: &Applied,
+        account: ClientId,
+    ) -> BTreeMap<LeaseId, Lease> {
         let holder = government.is_joint().then_some(applied.author);
         match applied.answer() {
             Some(Answer::LeaseGrant { id, .. }) => {
                 let granted =
                     government.retention.map(|_| Act { client: applied.author, revision: self.contents.revision });
                 self.grants += 1;
-                self.leases.insert(id, Lease { granted, holder, serial: self.grants });
+                let account = granted.and(Some(account));
+                self.leases.insert(id, Lease { granted, account, holder, serial: self.grants });
             }
             Some(Answer::LeaseRenew { leases, .. }) => {
                 for renewed in leases {
@@ -289,8 +314,17 @@ impl Applied {
         if let Caller::User { name, .. } = self.etcd_request()?.caller? { Some(name) } else { None }
     }
 
-    fn is_expiry(&self) -> bool {
+    pub(super) fn is_expiry(&self) -> bool {
         matches!(self.answer(), Some(Answer::LeaseExpired { .. }))
+    }
+}
+
+/// The account that a change counts for. A deletion in the name of another client than its sender stays with the
+/// account that has paid for the deleted value, if that client has written it.
+fn account_of(change: &Change, replaced: Option<&Change>, sender: ClientId, account: ClientId) -> Option<ClientId> {
+    match change.client()? {
+        client if client == sender => Some(account),
+        client => replaced.filter(|put| put.client() == Some(client)).map_or(Some(client), |put| put.account),
     }
 }
 

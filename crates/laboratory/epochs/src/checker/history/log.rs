@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use synod_etcd::Revision;
 use synod_governance::audit::VoteOutcome;
 use synod_governance::audit::{
-    AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Sighting, Status, Timing,
+    AuditAnswer, AuditQuestion, Event, Filter, OPERATORS, Record, Seal, Sighting, Status, Timing, account_id,
 };
 use synod_governance::{Action, BudgetChange};
 use synod_kernel::descriptor::Retention;
-use synod_kernel::{ClientId, Digest};
+use synod_kernel::{ClientId, Digest, RequestKey};
 
 /// The audit log after the last batch.
 #[derive(Default)]
@@ -52,6 +52,14 @@ struct Written {
 pub(super) struct News {
     records: Vec<Record>,
     pub(super) has_expiry: bool,
+}
+
+/// The operators have decided which account pays for a client.
+pub(super) struct Move {
+    /// The request that has cast the last vote.
+    pub(super) vote: RequestKey,
+    pub(super) client: ClientId,
+    pub(super) account: ClientId,
 }
 
 impl Log {
@@ -211,6 +219,23 @@ impl News {
             }
             _ => None,
         })
+    }
+
+    /// The accounts that the grants of the batch give their clients, in order.
+    pub(super) fn moves(&self) -> Vec<Move> {
+        let mut moves = Vec::new();
+        for record in &self.records {
+            let vote = RequestKey { client: record.client, session: record.session, id: record.id };
+            for entry in &record.entries {
+                if let Event::Vote { action: Action::Grant { client, rights }, verdict: VoteOutcome::Done, .. } =
+                    &entry.event
+                {
+                    let account = rights.account.as_deref().map_or(*client, account_id);
+                    moves.push(Move { vote, client: *client, account });
+                }
+            }
+        }
+        moves
     }
 
     /// Checks that the new records list exactly the changes of keys that the batch has made, each with its author.

@@ -133,11 +133,12 @@ impl Reference {
         self.service.usages(0)
     }
 
-    /// The bytes that count for the quota of etcd's data model.
-    pub(super) fn used_bytes(&self) -> u64 {
+    /// The bytes that count for the quota of etcd's data model. None if the tenant is not served, which under a
+    /// retention it always is.
+    pub(super) fn used_bytes(&self) -> Option<u64> {
         match Answer::parse(&self.read(TENANT, &Operation::Status.to_bytes().into())) {
-            Ok(Answer::Status { bytes, .. }) => bytes,
-            other => panic!("a client asks for the status of the store, and gets {other:?}"),
+            Ok(Answer::Status { bytes, .. }) => Some(bytes),
+            _ => None,
         }
     }
 

@@ -61,7 +61,6 @@ impl Undos {
     /// Checks the answer to an undo that the operators have decided, or to a step. Returns whether a step is taken.
     pub(super) fn admit(
         &mut self,
-        plan: &Plan,
         changes: &mut Changes,
         log: &Log,
         government: &Government,
@@ -87,7 +86,7 @@ impl Undos {
                     let begun = Begun { undo: running.undo.clone(), revision: changes.contents.revision };
                     remember(&mut self.earlier, &begun, applied.floor);
                     if let Some(client) = target(&begun.undo) {
-                        changes.release(plan, client);
+                        changes.release(client);
                     }
                 }
                 return Ok(true);
@@ -110,6 +109,7 @@ impl Undos {
     /// Follows a step of the running undo in the model, and returns what it has done.
     pub(super) fn step(
         &mut self,
+        plan: &Plan,
         changes: &mut Changes,
         government: &Government,
         applied: &Applied,
@@ -118,7 +118,7 @@ impl Undos {
         // The writes of a step are judged by the history before it, so the model looks before it follows the step.
         let mut expected = running.look(changes, &self.earlier, applied.floor);
         let leases = changes.leases.clone();
-        let made = changes.follow(government, applied);
+        let made = changes.follow(plan, government, applied);
         let undo = &running.undo;
         for Change { key, held, .. } in &made.changes {
             let write = expected.remove(key);
