@@ -32,7 +32,7 @@ const SENTENCE_MAX: usize = 200;
 pub(super) fn run(root: &Path, woven: &Woven, mutants: &[&Mutant], options: &Options) -> io::Result<bool> {
     let simulated: Vec<_> = mutants.iter().filter_map(|mutant| Some((&mutant.id, mutant.simulator()?))).collect();
     if simulated.is_empty() {
-        return Err(io::Error::other("no simulator runs the code of these mutants; leave out --search"));
+        return Err(io::Error::other("no simulator of the search runs the code of these mutants; leave out --search"));
     }
     let program = woven.build_hunt()?;
     let mut seeds = read_seeds(root)?;

@@ -87,9 +87,10 @@ pub enum Rule {
     /// Below a declared prefix a client stores exactly the values that name the accepted generation, and after a
     /// restore none until the owner declares again. Only the undo of its first declaration ends a rule.
     Encryption,
-    /// Each member gets answers and has requests taken up to its allowances, and then has to wait.
+    /// Each member gets answers and has requests taken up to its allowances, and no further.
     Allowances,
-    /// A replica says that it is catching up exactly when it lags, and names the allowances for which a peer waits.
+    /// A replica says that it is catching up exactly when it lags, and when a peer has used up its inquiries, its
+    /// views or the requests of its client.
     SelfReports,
     /// A start during which the disk stops reading deletes no file that a good start keeps.
     FailedReads,

@@ -3,13 +3,13 @@
 //! A replica is catching up if it has not ordered what f+1 peers had reported four status intervals ago. It looks once
 //! in each interval, so that moment is known only to within one. A replica that has just started gets no such time.
 
-use super::{Verdict, ensure};
+use super::{Rule, Verdict, ensure};
 use crate::instance::Observer;
 use std::collections::BTreeMap;
 use synod_kernel::allowance::Rationed;
 use synod_kernel::descriptor::Cluster;
 use synod_kernel::process::ReplicaState;
-use synod_kernel::{Effect, Input, Message, Process, ReplicaId, Seq, Target, View};
+use synod_kernel::{Effect, Input, Message, Process, ReplicaId, Seq, Status, Target, Task, View};
 use synod_protocols::pbft::{Hint, Inquiry, Replica};
 use synod_sim::options::MILLISECOND;
 
@@ -21,6 +21,7 @@ const WISH_TIMEOUTS: u64 = 10;
 /// What one replica has heard since it started. Times are microseconds.
 pub(crate) struct SelfReports {
     faults: usize,
+    window: u64,
     status_interval: u64,
     view_timeout: u64,
     now: u64,
@@ -32,10 +33,17 @@ pub(crate) struct SelfReports {
     begun: Option<u64>,
     /// The peer whose inquiry the replica is taking, and the view that it wants.
     inquiry: Option<(ReplicaId, View)>,
-    /// The newest view that a peer has asked the replica to leave, and since when.
-    wished_away: Option<(View, u64)>,
+    wish: Option<Wish>,
     /// The newest view whose primary the replica has suspected.
     suspected: Option<View>,
+}
+
+/// Peers ask the replica to leave a view.
+struct Wish {
+    view: View,
+    since: u64,
+    /// When they have first asked again after the view was old enough.
+    repeated: Option<u64>,
 }
 
 impl SelfReports {
@@ -43,6 +51,7 @@ impl SelfReports {
         let parameters = cluster.contents().parameters;
         Self {
             faults: cluster.scope().membership.tolerated().into(),
+            window: parameters.window,
             status_interval: u64::from(parameters.status_interval_ms) * MILLISECOND,
             view_timeout: u64::from(parameters.view_timeout_ms) * MILLISECOND,
             now: 0,
@@ -50,7 +59,7 @@ impl SelfReports {
             vouched: Vec::new(),
             begun: None,
             inquiry: None,
-            wished_away: None,
+            wish: None,
             suspected: None,
         }
     }
@@ -92,11 +101,19 @@ impl SelfReports {
         Ok(())
     }
 
-    /// Checks a replica that is in this view, and that a peer has just asked for a later one.
-    fn check_wish(&mut self, replica: &Replica, peer: ReplicaId, view: View) -> Verdict {
-        let since = self.wished_away.filter(|(wished, _)| *wished == view).map_or(self.now, |(_, since)| since);
-        self.wished_away = Some((view, since));
-        let is_ignored = self.suspected != Some(view) && self.now - since >= WISH_TIMEOUTS * self.view_timeout;
+    /// Checks a replica that is in a view, has ordered so far, and that a peer has just asked for a later view.
+    fn check_wish(&mut self, replica: &Replica, peer: ReplicaId, ordered: Seq) -> Verdict {
+        let Status { view, checkpoint, .. } = replica.status();
+        // A view does not age while the batches of earlier views fill the window.
+        let is_window_full = ordered >= checkpoint.plus(self.window);
+        self.wish.take_if(|wish| wish.view != view || is_window_full);
+        let wish = self.wish.get_or_insert(Wish { view, since: self.now, repeated: None });
+        if self.now - wish.since < WISH_TIMEOUTS * self.view_timeout {
+            return Ok(());
+        }
+        // A replica that grants a wish may suspect its primary only in the next status interval.
+        let repeated = *wish.repeated.get_or_insert(self.now);
+        let is_ignored = self.suspected != Some(view) && self.now - repeated > self.status_interval;
         let is_told = || replica.used_up().iter().any(|it| it.peer == peer && it.what == Rationed::Views);
         ensure!(!is_ignored || is_told(), SelfReports, "replica {peer} waits for a view, and no operator is told");
         Ok(())
@@ -118,10 +135,15 @@ impl Observer<Replica> for SelfReports {
     fn after_step(&mut self, replica: &Replica, effects: &[Effect<Replica>]) -> Verdict {
         let mut report = None;
         let mut has_answered = false;
+        let mut has_ordered_since = false;
         for effect in effects {
+            has_ordered_since |= matches!(effect, Effect::Ask(Task::Execute { .. }));
             let Effect::Send { to, message: Message::Hint(hint) } = effect else { continue };
             match hint {
-                Hint::Progress(progress) => report = Some((*to, progress.ordered)),
+                Hint::Progress(progress) => {
+                    report = Some((*to, progress.ordered));
+                    has_ordered_since = false;
+                }
                 Hint::Inquiry(Inquiry::Tell { is_sure: true, .. }) => has_answered = true,
                 Hint::Suspect(vote) => self.suspected = self.suspected.max(Some(vote.statement().view)),
                 _ => {}
@@ -130,16 +152,21 @@ impl Observer<Replica> for SelfReports {
 
         if has_answered && let Some((peer, wanted)) = self.inquiry {
             // The peer begins when it has the answers, and has to know by then whether it lags.
-            let is_informed = report.is_some_and(|(to, _)| to == Target::One(peer));
-            ensure!(is_informed, SelfReports, "it answers the start of replica {peer}, and does not say how far it is");
+            let Some((_, ordered)) = report.filter(|(to, _)| *to == Target::One(peer)) else {
+                let sentence = format!("it answers the start of replica {peer}, and does not say how far it is");
+                return Err((Rule::SelfReports, sentence));
+            };
             let status = replica.status();
             if status.is_in_view() && wanted > status.view {
-                self.check_wish(replica, peer, status.view)?;
+                self.check_wish(replica, peer, ordered)?;
             }
         }
 
         // Only its own reports show how far a replica has ordered.
         let Some((_, ordered)) = report else { return Ok(()) };
+        if has_ordered_since {
+            return Ok(());
+        }
         match replica.status().replica_state() {
             Some(ReplicaState::Normal) => self.check_lag(false, ordered),
             Some(ReplicaState::CatchingUp) => self.check_lag(true, ordered),

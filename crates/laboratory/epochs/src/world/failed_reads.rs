@@ -1,4 +1,4 @@
-//! A disk stops reading while a replica starts. That start may fail, but it has to leave all that a good one keeps.
+//! A disk stops reading while a replica starts. That start may fail, but it must delete no file because of that.
 //!
 //! The loss of a file that is only a precaution, such as parity, would show in a run only after a second fault. So both
 //! starts are tried on copies of the disk, and their files are compared.

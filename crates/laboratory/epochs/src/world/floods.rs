@@ -41,6 +41,7 @@ impl World {
         if self.trial_dice.percent(25) {
             self.flood_protocol(host, ReplicaId::new(position))?;
         }
+        // No other question of a run has the key of the liar's client, so this leaves the run as it is.
         if self.trial_dice.percent(30) {
             self.fetch_evidence(host, member)?;
         }
@@ -89,7 +90,9 @@ impl World {
             let is_bounded = answers <= BURST_BYTES.div_ceil(answer_bytes) + 1;
             ensure!(is_bounded, Allowances, "host {host} sends {answers} answers of {answer_bytes} bytes at once");
         }
-        self.count("floods of questions about evidence");
+        if answers > 0 {
+            self.count("floods of questions about evidence");
+        }
         Ok(())
     }
 

@@ -333,7 +333,7 @@ impl World {
         let Some((seq, state)) = process.coordinator.take_fetched() else {
             let Some(part) = process.coordinator.partly_fetched() else { return Ok(()) };
             return match process.saver.keep_partly_fetched(part) {
-                // A crash seldom comes in the middle of a fetch.
+                // A crash seldom comes in the middle of a fetch, so a start is tried here without one.
                 Ok(()) => self.perhaps_try_failed_reads(host),
                 Err(error) => self.on_disk_error(host, &error),
             };

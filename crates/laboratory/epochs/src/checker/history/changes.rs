@@ -98,7 +98,7 @@ pub(crate) struct Made {
     /// The leases that have ended.
     pub(crate) ended: Vec<LeaseId>,
     /// The accounts that have paid for these leases.
-    pub(super) refunded: Vec<ClientId>,
+    pub(super) lease_payers: Vec<ClientId>,
 }
 
 /// A displaced value for which its writer no longer pays, because an undo has released it.
@@ -210,16 +210,16 @@ impl Changes {
     pub(super) fn follow(&mut self, plan: &Plan, government: &Government, applied: &Applied) -> Made {
         let Some(contents) = applied.contents.clone() else { return Made::default() };
         let before = std::mem::replace(&mut self.contents, contents);
-        let sender = self.accounts.of(plan, applied.author);
-        let ended = self.follow_leases(government, applied, sender);
+        let account = self.accounts.of(plan, applied.author);
+        let ended = self.follow_leases(government, applied, account);
         // The changes of an undo are in the name of the operators, also if it ends a lease.
         let lease = if applied.history_request().is_none() { ended.values().next().copied() } else { None };
         let [old, new] =
             [&before, &self.contents].map(|it| BTreeMap::from_iter(it.keys.iter().map(|kv| (&kv.key, kv))));
         let changed: BTreeSet<&Bytes> =
             old.keys().chain(new.keys()).copied().filter(|it| old.get(it) != new.get(it)).collect();
-        let refunded = ended.values().filter_map(|lease| lease.account).collect();
-        let mut made = Made { changes: Vec::new(), ended: ended.into_keys().collect(), refunded };
+        let lease_payers = ended.values().filter_map(|lease| lease.account).collect();
+        let mut made = Made { changes: Vec::new(), ended: ended.into_keys().collect(), lease_payers };
         for key in changed {
             let mut change = Change::new(self.contents.revision, key.clone(), new.get(key).copied().map(Held::of));
             change.replaced_bytes = old.get(key).map(|kv| kv.value.len());
@@ -230,7 +230,7 @@ impl Changes {
                     Some(_) => attribute(&mut change, attachment(changes, applied.floor), applied, lease),
                     None => attribute_without_edition(&mut change, changes.last(), applied, lease),
                 });
-                change.account = account_of(&change, changes.last(), applied.author, sender);
+                change.account = account_of(&change, changes.last(), applied.author, account);
             }
             changes.push(change.clone());
             made.changes.push(change);

@@ -60,7 +60,10 @@ impl Alone<'_> {
 
     /// Under the newest edition, the account that has paid for a lease also pays for the record of its expiry.
     pub(super) fn check_expiry(&self) -> Finding {
-        let ([account], true) = (self.made.refunded.as_slice(), self.applied.is_expiry()) else { return Ok(None) };
+        let [account] = self.made.lease_payers.as_slice() else { return Ok(None) };
+        if !self.applied.is_expiry() {
+            return Ok(None);
+        }
         ensure!(self.added_history(*account) > 0, Budgets, "a lease of {account} expires, and it pays for no record");
         Ok(Some("expiries charged to the account of their grant"))
     }
@@ -76,7 +79,8 @@ fn is_long(change: &Change) -> bool {
 }
 
 /// Without a retention there are no accounts, and each client sees the size of the store. So a put has to add all the
-/// bytes of its value to that size, however much it is like the value before it.
+/// bytes of its value to that size, however much it is like the value before it. No client compacts before the
+/// retention, so a put has nothing to sweep.
 pub(super) fn check_without_accounts(applied: &Applied, made: &Made, [before, after]: [u64; 2]) -> Finding {
     let (Some(Answer::Put(_)), [new]) = (applied.answer(), made.changes.as_slice()) else { return Ok(None) };
     let bytes = new.held.as_ref().map_or(0, |held| held.value.len()) as u64;

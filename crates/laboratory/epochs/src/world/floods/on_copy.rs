@@ -4,7 +4,7 @@
 //! service refuses each request as an old one. Such a request costs its allowance, and leaves at once. The numbers are
 //! those of docs/auditing/bounds.md.
 
-use crate::checker::{Verdict, ensure};
+use crate::checker::{Rule, Verdict, Violation, ensure};
 use crate::dice::Dice;
 use bytes::Bytes;
 use synod_kernel::allowance::Rationed;
@@ -44,6 +44,8 @@ pub(super) struct Flood<'a> {
     client: ClientId,
     operation: Bytes,
     sent: u64,
+    /// Whether the copy waits for answers of the real service, which it never gets. Then no request leaves it.
+    is_stuck: bool,
 }
 
 impl<'a> Flood<'a> {
@@ -60,7 +62,7 @@ impl<'a> Flood<'a> {
             return None;
         }
         let operation = vec![0; dice.pick(&OPERATION_BYTES)].into();
-        Some(Self { replica: replica.clone(), id, liar, cluster, referee, client, operation, sent: 0 })
+        Some(Self { replica: replica.clone(), id, liar, cluster, referee, client, operation, sent: 0, is_stuck: false })
     }
 
     /// The replica stops answering, and tells its operator so.
@@ -76,11 +78,11 @@ impl<'a> Flood<'a> {
                 return Ok(());
             }
         }
-        Err((crate::Rule::Allowances, format!("replica {} answers inquiries without end", self.id)))
+        Err((Rule::Allowances, format!("replica {} answers inquiries without end", self.id)))
     }
 
     /// Sends requests on each path to the replica. Returns what has happened.
-    pub(super) fn send_requests(&mut self, dice: &mut Dice) -> Result<&'static str, crate::checker::Violation> {
+    pub(super) fn send_requests(&mut self, dice: &mut Dice) -> Result<&'static str, Violation> {
         let membership = self.cluster.scope().membership;
         if membership.primary(self.replica.status().view) == self.id {
             // What one backup forwards must take nothing from what another one waits for.
@@ -93,6 +95,10 @@ impl<'a> Flood<'a> {
         let is_taken = self.is_taken(Address::Replica(self.liar));
         ensure!(!is_taken, Allowances, "backup {} takes a request of a replica's client from a replica", self.id);
         self.use_up_burst(Address::Client(self.client), 1)?;
+        // Short requests use their allowance up exactly, which leaves nothing to wait for.
+        let has_debt = !self.is_stuck && self.requests_within(BURST) < BURST.requests;
+        let is_told = self.tells(Rationed::Requests);
+        ensure!(!has_debt || is_told, SelfReports, "backup {} drops requests, and no operator is told", self.id);
         self.use_up_rate(dice.between(1, 20))?;
         Ok("floods of a replica's own client")
     }
@@ -101,7 +107,7 @@ impl<'a> Flood<'a> {
     fn use_up_burst(&mut self, from: Address, bursts: u64) -> Verdict {
         let due = self.requests_within(Amount { requests: bursts * BURST.requests, bytes: bursts * BURST.bytes });
         let taken = self.count_taken(from, due + 1);
-        let is_right = (due - due / USED_PART..=due + 1).contains(&taken);
+        let is_right = self.is_stuck || (due - due / USED_PART..=due + 1).contains(&taken);
         ensure!(is_right, Allowances, "replica {} takes {taken} requests from {from:?} at once, not {due}", self.id);
         Ok(())
     }
@@ -114,7 +120,7 @@ impl<'a> Flood<'a> {
         }
         let due = self.requests_within(Amount { requests: seconds * RATE.requests, bytes: seconds * RATE.bytes });
         let taken = self.count_taken(Address::Client(self.client), due + 1);
-        let is_right = taken.abs_diff(due) <= 1;
+        let is_right = self.is_stuck || taken.abs_diff(due) <= 1;
         ensure!(is_right, Allowances, "replica {} takes {taken} requests after {seconds} s, not {due}", self.id);
         Ok(())
     }
@@ -139,7 +145,9 @@ impl<'a> Flood<'a> {
         let key = request.key();
         let effects = self.step(Input::Request { from, request: request.clone() });
         let is_taken = self.replica.waiting().contains(&key);
-        if effects.iter().any(|effect| matches!(effect, Effect::Ask(Task::Recall { .. }))) {
+        let asks_service = effects.iter().any(|effect| matches!(effect, Effect::Ask(Task::Recall { .. })));
+        self.is_stuck |= is_taken && !asks_service;
+        if asks_service {
             let fate = ExecutionOutcome::Refused;
             let refusal = Executed { request: key, fate, seq: Seq::default(), result: Bytes::new(), floor: key.id };
             self.step(Input::Done(Completion::Recalled { request, outcome: Recalled::Over(refusal) }));
