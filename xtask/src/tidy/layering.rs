@@ -95,7 +95,7 @@ const LAYERS: [(&str, &[&str], &[&str]); 41] = [
     (
         "synod-import",
         &["synod-kernel", "synod-state", "synod-folders", "synod-etcd"],
-        &["synod-gateway", "synod-testkit"],
+        &["synod-client", "synod-gateway", "synod-governance", "synod-testkit"],
     ),
     // Brings protocols, attacks and services together with the simulator, which knows none of them.
     (

@@ -16,7 +16,7 @@ use std::{env, io, process};
 use synod_client::gateway_key;
 use synod_folders::ClientFolder;
 use synod_gateway::{
-    Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
+    Backend, Cluster, Encrypting, Endpoint, Endpoints, ListenUrl, Options, ServeError, check_variable, serve_until,
 };
 use synod_keyring::Follower;
 use synod_node::systemd;
@@ -64,14 +64,15 @@ pub fn run(arguments: &Gateway) -> Result<(), Failure> {
         };
         let monitoring = bind(&arguments.listen_metrics_urls, "--listen-metrics-urls", as_etcd).await?;
         let cluster = Cluster::connect(&folder).await.map_err(|behind| Failure::new(Cause::Unverified, behind))?;
-        let cluster = Arc::new(Encrypting::new(cluster.with_cache(options.memory.cache_bytes), keyring));
+        let cluster = Arc::new(cluster.with_cache(options.memory.cache_bytes));
+        let encrypting = Arc::new(Encrypting::new(cluster.into(), keyring));
         let served = clients.iter().map(|it| format!("etcd's clients are served at {}\n", it.url()));
         let watched = monitoring.iter().map(|it| format!("health and metrics are served at {}\n", it.url()));
         output::print(&served.chain(watched).collect::<String>())?;
         systemd::notify_ready();
         tokio::select! {
-            ended = serve(Endpoints { clients, monitoring }, cluster.clone(), options, interrupts) => ended,
-            never = cluster.follow() => match never {},
+            ended = serve(Endpoints { clients, monitoring }, encrypting.clone().into(), options, interrupts) => ended,
+            never = encrypting.follow() => match never {},
             failure = restored::start_anew_after_restore(folder.path(), folder.chain().clusters()[0].digest()) => {
                 Err(failure)
             }
@@ -98,7 +99,7 @@ fn expect_no_owner(folder: &ClientFolder, keyring: &Follower) -> Result<(), Fail
 /// The first signal lets calls finish, and the second ends the process at once.
 async fn serve(
     endpoints: Endpoints,
-    cluster: Arc<Encrypting<Cluster>>,
+    backend: Backend,
     options: Options,
     mut interrupts: Interrupts,
 ) -> Result<(), Failure> {
@@ -111,7 +112,7 @@ async fn serve(
         while interrupts.next().await == "SIGHUP" {}
     };
     tokio::select! {
-        ended = serve_until(endpoints, cluster, options, Box::pin(async { drop(told.await) })) => {
+        ended = serve_until(endpoints, backend, options, Box::pin(async { drop(told.await) })) => {
             ended.map_err(|error| Failure::new(Cause::Disk, error))
         }
         () = signals => process::exit(INTERRUPTED),

@@ -1,9 +1,10 @@
-//! What the gateway needs of a store.
+//! What the gateway needs of a store, with one trait for each job.
+//!
+//! No method has a default. A wrapper replaces the one part that it changes, and so cannot forget to pass anything on.
 
-use crate::Probes;
 use prometheus_client::registry::Registry;
-use std::future::{Future, pending};
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 use synod_client::snapshot::{Download, SaveError};
 use synod_etcd::{Answer, LeaseStatus, Operation, Request, Revision};
@@ -12,123 +13,114 @@ use synod_governance::audit::Usage;
 use synod_kernel::{ClientId, Seq};
 use synod_keyring::NoSecret;
 
-/// What a [`Backend`] returns: the outcome, once it is known.
+/// What the parts of a [`Backend`] return: the outcome, once it is known.
 pub type Answered<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// A store that executes operations one after the other.
-pub trait Backend: Send + Sync + 'static {
+/// A store as a gateway uses it. One is made from a [`Cluster`](crate::Cluster) or an
+/// [`Encrypting`](crate::Encrypting).
+#[derive(Clone)]
+pub struct Backend {
+    /// Executes operations.
+    pub store: Arc<dyn Store>,
+    /// Says whether that is possible now.
+    pub health: Arc<dyn Health>,
+    /// Says when it is worth while to ask for events.
+    pub news: Arc<dyn News>,
+    /// Answers the questions that are no operations.
+    pub administration: Arc<dyn Administration>,
+    /// The parts that have metrics of their own.
+    pub metrics: Vec<Arc<dyn Measured>>,
+    /// Who the store and the gateway are.
+    pub identity: Identity,
+}
+
+/// Executes operations one after the other. Every value passes these methods, and no others.
+pub trait Store: Send + Sync {
     /// Has a request executed, at most once, and returns its answer. Whoever stops waiting does not learn whether it
     /// was executed.
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>>;
 
     /// The answer to a request that changes nothing, from a state that may be old. None if there is no such answer.
-    fn call_stale(&self, _request: Request) -> Answered<'_, Option<Answer>> {
-        Box::pin(async { None })
-    }
-
-    /// Whether the store seems able to execute operations.
-    fn has_quorum(&self) -> bool {
-        true
-    }
-
-    /// Returns when the replicas have given the space of deleted data back to their disks.
-    fn has_cleaned_disks(&self) -> Answered<'_, ()> {
-        Box::pin(async {})
-    }
-
-    /// Whether the store refuses what would make it grow because disks are full, whatever its quota allows.
-    fn are_disks_full(&self) -> bool {
-        false
-    }
-
-    /// What is seen of the store's replicas, for metrics.
-    fn probes(&self) -> Option<&Probes> {
-        None
-    }
-
-    /// Adds the metrics that only this kind of store has.
-    fn register_metrics(&self, _registry: &mut Registry) {}
-
-    /// Whether the store was found to have lost what it had acknowledged. It then stays so, and has no quorum.
-    fn is_behind(&self) -> bool {
-        false
-    }
-
-    /// Waits until [`Backend::is_behind`].
-    fn falls_behind(&self) -> Answered<'_, ()> {
-        Box::pin(pending())
-    }
-
-    /// Whether the store refuses the key of this gateway. It then has no quorum. That ends if the key is registered.
-    fn is_shut_out(&self) -> bool {
-        false
-    }
-
-    /// Waits until [`Backend::is_shut_out`].
-    fn gets_shut_out(&self) -> Answered<'_, ()> {
-        Box::pin(pending())
-    }
-
-    /// Whether an operator has suspended the key of this gateway. False if the store does not tell.
-    fn is_suspended(&self) -> Answered<'_, bool> {
-        Box::pin(async { false })
-    }
-
-    /// How full the budgets of this gateway's key are. None without a retention, and if the store does not tell.
-    fn usage(&self) -> Answered<'_, Option<Usage>> {
-        Box::pin(async { None })
-    }
-
-    /// The name and the rights of this gateway's key. None if it may do everything, and if the store does not tell.
-    fn registration(&self) -> Answered<'_, Option<Registration>> {
-        Box::pin(async { None })
-    }
-
-    /// How much time a lease has left since this renewal or a later one. None if the store cannot tell.
-    fn time_left(&self, _lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
-        Box::pin(async { None })
-    }
-
-    /// Begins a backup with every write that was acknowledged before. None if the store makes no backups.
-    fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>> {
-        Box::pin(async { None })
-    }
-
-    /// The revision at which the store was restored from a backup, if that is known. No key has changed at it.
-    fn restored_at(&self) -> Option<Revision> {
-        None
-    }
-
-    /// Names the store: the same number on every gateway to it, and another one for every other store.
-    fn id(&self) -> u64;
-
-    /// The client as which the store knows this gateway.
-    fn client(&self) -> ClientId;
-
-    /// A secret that stays the same when the gateway starts again. Gateways that share it accept each other's logins,
-    /// and whoever else learns it can pass for any user.
-    fn secret(&self) -> [u8; 32];
+    fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>>;
 
     /// Has an operation executed that changes nothing. Returns in which batch that was, too, if the store knows.
-    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), BackendError>> {
-        Box::pin(async move { Ok((self.call(operation.into()).await?, Seq::default())) })
-    }
+    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), BackendError>>;
+}
 
-    /// Whether the store tells of changes by itself, so that [`Backend::news`] is prompt.
-    fn tells(&self) -> bool {
-        false
-    }
+/// What is known of a store without asking it.
+pub trait Health: Send + Sync {
+    /// Whether the store seems able to execute operations.
+    fn has_quorum(&self) -> bool;
+
+    /// Whether the store refuses what would make it grow because disks are full, whatever its quota allows.
+    fn are_disks_full(&self) -> bool;
+
+    /// Whether the store was found to have lost what it had acknowledged. It then stays so, and has no quorum.
+    fn is_behind(&self) -> bool;
+
+    /// Waits until [`Health::is_behind`].
+    fn falls_behind(&self) -> Answered<'_, ()>;
+
+    /// Whether the store refuses the key of this gateway. It then has no quorum. That ends if the key is registered.
+    fn is_shut_out(&self) -> bool;
+
+    /// Waits until [`Health::is_shut_out`].
+    fn gets_shut_out(&self) -> Answered<'_, ()>;
+}
+
+/// Hints that a store has changed.
+pub trait News: Send + Sync {
+    /// Whether the store tells of changes by itself, so that [`News::wait`] is prompt.
+    fn tells(&self) -> bool;
 
     /// Waits until it is worth while to ask for further events. The last answer was of the batch `since`, and `quiet`
     /// is how many times in a row there were none.
-    ///
-    /// This one waits for longer and longer, up to 100 ms.
-    fn news(&self, _since: Seq, quiet: u32) -> Answered<'_, ()> {
-        Box::pin(tokio::time::sleep(pause(quiet)))
-    }
+    fn wait(&self, since: Seq, quiet: u32) -> Answered<'_, ()>;
 }
 
-/// How long to wait before asking a store that does not tell of changes.
+/// What the replicas tell or do besides operations.
+pub trait Administration: Send + Sync {
+    /// Whether an operator has suspended the key of this gateway. False if the store does not tell.
+    fn is_suspended(&self) -> Answered<'_, bool>;
+
+    /// How full the budgets of this gateway's key are. None without a retention, and if the store does not tell.
+    fn usage(&self) -> Answered<'_, Option<Usage>>;
+
+    /// The name and the rights of this gateway's key. None if it may do everything, and if the store does not tell.
+    fn registration(&self) -> Answered<'_, Option<Registration>>;
+
+    /// How much time a lease has left since this renewal or a later one. None if the store cannot tell.
+    fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>>;
+
+    /// Returns when the replicas have given the space of deleted data back to their disks.
+    fn has_cleaned_disks(&self) -> Answered<'_, ()>;
+
+    /// Begins a backup with every write that was acknowledged before. None if the store makes no backups.
+    fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>>;
+
+    /// The revision at which the store was restored from a backup, if that is known. No key has changed at it.
+    fn restored_at(&self) -> Option<Revision>;
+}
+
+/// Something with metrics.
+pub trait Measured: Send + Sync {
+    /// Adds its metrics.
+    fn register_metrics(&self, registry: &mut Registry);
+}
+
+/// Who a store and a gateway are.
+#[derive(Clone)]
+pub struct Identity {
+    /// Names the store: the same number on every gateway to it, and another one for every other store.
+    pub store: u64,
+    /// The client as which the store knows this gateway.
+    pub client: ClientId,
+    /// A secret that stays the same when the gateway starts again. Gateways that share it accept each other's logins,
+    /// and whoever else learns it can pass for any user.
+    pub secret: [u8; 32],
+}
+
+/// How long to wait before asking a store that does not tell of changes: longer and longer, up to 100 ms.
 pub(crate) fn pause(quiet: u32) -> Duration {
     FIRST_PAUSE.saturating_mul(1_u32.checked_shl(quiet).unwrap_or(u32::MAX)).min(LONGEST_PAUSE)
 }

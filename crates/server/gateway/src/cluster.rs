@@ -1,5 +1,6 @@
 //! The replicated store, asked by a client that believes no single replica.
 
+mod backend;
 mod era;
 mod executor;
 mod history;
@@ -9,28 +10,22 @@ mod standing;
 
 pub use history::FallenBehind;
 
-use crate::backend::{Answered, Backend, BackendError, pause};
+use crate::backend::{BackendError, Identity};
 use crate::cache::{CACHE_BYTES, Cache};
 use crate::limits::LARGE_TIMEOUT;
 use bytes::Bytes;
 use executor::Executor;
 use history::History;
 use presence::Presence;
-use prometheus_client::registry::Registry;
 use standing::Standing;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client::snapshot::{Download, SaveError};
 use synod_client::{Client, ClientOptions};
 use synod_client_logic::{Outcome, SubmitError};
-use synod_etcd::{Answer, Error, LeaseStatus, Operation, Question, Request, Revision};
+use synod_etcd::{Answer, Error, Operation, Request};
 use synod_folders::ClientFolder;
 use synod_folders::{NewestFile, Proved};
-use synod_governance::Registration;
-use synod_governance::audit::Usage;
-use synod_kernel::plain;
-use synod_kernel::{ClientId, Digest, Encode, Membership, Seq};
-use synod_net::http::SeenReplicas;
+use synod_kernel::{Digest, Encode, Seq};
 use synod_state::Refusal;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
@@ -41,16 +36,13 @@ const REQUEST_TIMEOUT: Duration = LARGE_TIMEOUT.saturating_add(Duration::from_se
 const REDIAL_MAX: Duration = Duration::from_secs(1);
 /// How long a start waits for a first answer of replicas that are connected.
 const FIRST_ANSWER: Duration = Duration::from_secs(3);
-/// How long replicas have to tell the time that a lease has left.
-const CLOCKS: Duration = Duration::from_secs(1);
 /// How often to ask for events although no replica tells of any: f+1 may be slow or cut off.
 const ROUND: Duration = Duration::from_secs(1);
 /// From one read that finds out whether the cluster has fallen behind to the next, at least.
 const PROBES_APART: Duration = Duration::from_secs(1);
-/// How long a backup waits for a request, and for the replicas to save a checkpoint.
-const BACKUP_PATIENCE: Duration = Duration::from_secs(30);
 /// How long the replicas have to refuse the connections of a key whose request they have refused.
 const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
+
 /// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give, unless it
 /// is from before an earlier one. It follows the cluster from epoch to epoch.
 pub struct Cluster {
@@ -58,9 +50,7 @@ pub struct Cluster {
     folder: ClientFolder,
     executor: Arc<Executor>,
     cache: Cache,
-    id: u64,
-    client: ClientId,
-    secret: [u8; 32],
+    identity: Identity,
     round: Duration,
     /// Keep what is known of the replicas up to date until dropped.
     _tasks: JoinSet<()>,
@@ -113,9 +103,11 @@ impl Cluster {
             folder: folder.clone(),
             cache: Cache::new(executor.clone(), CACHE_BYTES),
             executor,
-            id: u64::from_le_bytes(*id),
-            client: folder.id(),
-            secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
+            identity: Identity {
+                store: u64::from_le_bytes(*id),
+                client: folder.id(),
+                secret: Digest::of("synod gateway secret v1", &folder.transport()[..]).0,
+            },
             round: ROUND,
             _tasks: tasks,
         })
@@ -302,139 +294,6 @@ impl Replicas {
     }
 }
 
-impl Backend for Cluster {
-    fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
-        Box::pin(self.cache.call(request))
-    }
-
-    fn register_metrics(&self, registry: &mut Registry) {
-        self.cache.register_metrics(registry);
-        let Replicas { client, presence, .. } = &*self.replicas;
-        let seen = SeenReplicas {
-            cluster: &client.cluster(),
-            has_quorum: self.replicas.has_quorum(),
-            answering: &presence.answering(),
-            wrong_answers: &client.wrong_answers(),
-        };
-        seen.register(registry);
-    }
-
-    fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>> {
-        Box::pin(async { Some(Download::begin(&self.folder, &self.replicas.client, BACKUP_PATIENCE).await) })
-    }
-
-    fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
-        Box::pin(async move {
-            self.replicas.check_admission().ok()?;
-            let result = self.replicas.client.query_stale(request.to_bytes().into()).await?;
-            let answer = Answer::parse(&result).ok()?;
-            // A stale answer is not compared with the mark, because it may be old. But a cluster that has lost writes
-            // is not believed at all.
-            if self.is_behind() { None } else { Some(answer) }
-        })
-    }
-
-    fn has_quorum(&self) -> bool {
-        self.replicas.has_quorum() && !self.is_behind() && !self.is_shut_out()
-    }
-
-    fn are_disks_full(&self) -> bool {
-        self.replicas.presence.are_disks_full()
-    }
-
-    fn has_cleaned_disks(&self) -> Answered<'_, ()> {
-        Box::pin(crate::sweeper::wait_for_cleaning(&self.replicas.client))
-    }
-
-    fn probes(&self) -> Option<&crate::Probes> {
-        Some(&self.replicas.presence.probes)
-    }
-
-    fn is_behind(&self) -> bool {
-        self.replicas.history.begin().is_err()
-    }
-
-    fn falls_behind(&self) -> Answered<'_, ()> {
-        Box::pin(self.replicas.history.falls_behind())
-    }
-
-    fn is_shut_out(&self) -> bool {
-        self.replicas.client.is_shut_out()
-    }
-
-    fn gets_shut_out(&self) -> Answered<'_, ()> {
-        Box::pin(self.replicas.standing.gets_shut_out())
-    }
-
-    fn is_suspended(&self) -> Answered<'_, bool> {
-        Box::pin(self.replicas.standing.is_suspended(&self.replicas.client))
-    }
-
-    fn usage(&self) -> Answered<'_, Option<Usage>> {
-        Box::pin(standing::usage(&self.replicas.client))
-    }
-
-    fn registration(&self) -> Answered<'_, Option<Registration>> {
-        Box::pin(standing::registration(&self.replicas.client))
-    }
-
-    fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
-        let question = Bytes::from(Question::TimeLeft { id: lease.id, renewal: lease.renewal }.to_bytes());
-        Box::pin(async move {
-            let client = &self.replicas.client;
-            let cluster = client.cluster();
-            let answers = client.ask_quorum(question, CLOCKS).await.into_values();
-            // After a switch the answers may be those of other replicas, of which more may lie.
-            if client.cluster().epoch() != cluster.epoch() {
-                return None;
-            }
-            vouched_time_left(answers, &cluster.scope().membership)
-        })
-    }
-
-    fn restored_at(&self) -> Option<Revision> {
-        // A restore takes its first revision and its first sequence number from the same reading of the clock.
-        let origin = self.replicas.client.chain().origin()?;
-        i64::try_from(origin.seq.get()).ok().map(Revision::new)
-    }
-
-    fn id(&self) -> u64 {
-        self.id
-    }
-
-    fn client(&self) -> ClientId {
-        self.client
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.secret
-    }
-
-    fn read(&self, operation: Operation) -> Answered<'_, Result<(Answer, Seq), BackendError>> {
-        Box::pin(self.replicas.read(operation))
-    }
-
-    fn tells(&self) -> bool {
-        self.replicas.client.hears_of_changes()
-    }
-
-    fn news(&self, since: Seq, quiet: u32) -> Answered<'_, ()> {
-        let wait = if self.tells() { self.round } else { pause(quiet) };
-        Box::pin(async move {
-            // It is time to ask in either case.
-            let _ = timeout(wait, self.replicas.client.changed(since)).await;
-        })
-    }
-}
-
-/// When f+1 of these clocks have run out, as it takes to end a lease. With 2f+1 answers that lies between the times of
-/// two correct replicas, and with fewer it is not below all of those. None if there are not even f+1.
-fn vouched_time_left(answers: impl Iterator<Item = Bytes>, members: &Membership) -> Option<Duration> {
-    let mut times: Vec<u64> = answers.filter_map(|answer| plain::decode(answer).ok()).collect();
-    times.sort_unstable();
-    times.get(members.weak() - 1).copied().map(Duration::from_millis)
-}
-
 fn not_sent(error: synod_client::ClientError) -> BackendError {
     match error {
         synod_client::ClientError::Submit(SubmitError::Request(_)) => BackendError::TooLarge,
@@ -460,6 +319,3 @@ fn lost(outcome: &Outcome) -> BackendError {
         ) => BackendError::Unknown,
     }
 }
-
-#[cfg(test)]
-mod tests;

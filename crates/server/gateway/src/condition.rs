@@ -89,13 +89,13 @@ impl Gateway {
         let (status, raised, usage) = tokio::join!(
             self.call(Operation::Status),
             self.call(Operation::Alarm(AlarmRequest::List)),
-            timeout(BUDGETS_TIMEOUT, self.backend.usage())
+            timeout(BUDGETS_TIMEOUT, self.backend.administration.usage())
         );
         let raised = raised?;
         let status = status?;
         let Answer::Alarms { mut alarms, .. } = raised else { return Err(unexpected()) };
         let Answer::Status { revision, compact_revision, bytes, quota, .. } = status else { return Err(unexpected()) };
-        let full = [(bytes >= quota, Obstacle::Quota), (self.backend.are_disks_full(), Obstacle::Disks)];
+        let full = [(bytes >= quota, Obstacle::Quota), (self.backend.health.are_disks_full(), Obstacle::Disks)];
         let full = full.into_iter().filter(|(is_full, _)| *is_full).map(|(_, obstacle)| obstacle);
         // Without an answer, the last one holds.
         let usage = usage.ok().flatten().or_else(|| self.known_condition()?.obstacles.usage);
@@ -123,7 +123,7 @@ impl Gateway {
 
     /// Fails if an operator has suspended the gateway's key.
     pub(crate) async fn check_suspension(&self) -> Result<(), Status> {
-        let is_suspended = self.backend.is_suspended().await;
+        let is_suspended = self.backend.administration.is_suspended().await;
         self.last_condition.was_suspended.store(is_suspended, Ordering::Relaxed);
         match is_suspended {
             true => Err(Status::permission_denied("synod: an operator has suspended this gateway's key")),

@@ -1,7 +1,7 @@
 //! Encrypts values on their way to the store, and decrypts them on their way back.
 //!
-//! Every value passes the methods `call`, `call_stale` and `read` of a [`Backend`]. So one backend around another one
-//! covers ranges, previous values, watches, locks and elections, and the rest of the gateway sees only plain values.
+//! Every value passes a [`Store`]. So one store around another one covers ranges, previous values, watches, locks and
+//! elections, and the rest of the gateway sees only plain values.
 //!
 //! * `values` finds the values in requests and answers.
 //! * `comparisons` decides the comparisons of values, which the store cannot make on ciphertext.
@@ -13,8 +13,7 @@ mod forecasts;
 mod guarded;
 mod values;
 
-use crate::Probes;
-use crate::backend::{Answered, Backend, BackendError};
+use crate::backend::{Answered, Backend, BackendError, Measured, Store};
 use bytes::Bytes;
 use forecasts::Forecasts;
 use prometheus_client::metrics::counter::Counter;
@@ -23,12 +22,9 @@ use prometheus_client::registry::Registry;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
-use synod_client::snapshot::{Download, SaveError};
 use synod_etcd::encryption::EncryptionRequest;
-use synod_etcd::{Answer, Error, Event, KeyValue, LeaseStatus, Operation, Request, Revision, Version};
-use synod_governance::Registration;
-use synod_governance::audit::Usage;
-use synod_kernel::{ClientId, Seq};
+use synod_etcd::{Answer, Error, Event, KeyValue, Operation, Request, Version};
+use synod_kernel::Seq;
 use synod_keyring::{AskError, Follower, Keyring, Knowledge, NoSecret, Stored, Unreadable};
 
 /// Stands in an event whose value cannot be decrypted. No key has this version.
@@ -41,8 +37,9 @@ const RULES_PAUSE: Duration = Duration::from_secs(1);
 const QUESTIONS_PER_REVIEW: u32 = 10;
 
 /// A store whose values below some prefixes are encrypted.
-pub struct Encrypting<B> {
-    store: B,
+pub struct Encrypting {
+    /// It has the ciphertext.
+    backend: Backend,
     follower: Follower,
     forecasts: Forecasts,
     plain_values: Counter,
@@ -50,10 +47,10 @@ pub struct Encrypting<B> {
     rotations_due: Gauge,
 }
 
-/// A backend as the carrier of declarations.
-pub(crate) struct Mailbox<'b, B>(pub(crate) &'b B);
+/// A store as the carrier of declarations.
+pub(crate) struct Mailbox<'s>(pub(crate) &'s dyn Store);
 
-impl<B: Backend> synod_keyring::Store for Mailbox<'_, B> {
+impl synod_keyring::Store for Mailbox<'_> {
     type Error = BackendError;
 
     fn ask(&self, request: EncryptionRequest) -> impl Future<Output = Result<Answer, BackendError>> + Send {
@@ -74,11 +71,19 @@ pub(crate) fn is_unreadable(event: &Event) -> bool {
     event.kv.version == UNREADABLE
 }
 
-impl<B: Backend> Encrypting<B> {
+impl From<Arc<Encrypting>> for Backend {
+    fn from(encrypting: Arc<Encrypting>) -> Self {
+        let mut backend = encrypting.backend.clone();
+        backend.metrics.push(encrypting.clone());
+        Self { store: encrypting, ..backend }
+    }
+}
+
+impl Encrypting {
     /// The same store, with the values encrypted that the store or the follower's folder names now or later.
-    pub fn new(store: B, follower: Follower) -> Self {
+    pub fn new(backend: Backend, follower: Follower) -> Self {
         Self {
-            store,
+            backend,
             follower,
             forecasts: Forecasts::default(),
             plain_values: Counter::default(),
@@ -87,17 +92,12 @@ impl<B: Backend> Encrypting<B> {
         }
     }
 
-    /// The store, which has the ciphertext.
-    pub fn store(&self) -> &B {
-        &self.store
-    }
-
     /// Keeps the keyring and its metrics up to date. Without this, a write has to wait for that now and then.
     pub async fn follow(&self) -> Infallible {
         loop {
             for question in 0..QUESTIONS_PER_REVIEW {
                 // The calls that need the answer report why there is none.
-                if self.store.has_quorum()
+                if self.backend.health.has_quorum()
                     && let Ok(knowledge) = self.newest().await
                     && question == 0
                 {
@@ -111,7 +111,7 @@ impl<B: Backend> Encrypting<B> {
     /// Counts the prefixes of this client whose owners have to rotate.
     async fn review(&self, Knowledge { memory, keyring, .. }: &Knowledge) {
         let declarations: Vec<_> = memory.declarations().collect();
-        let Ok(revoked) = synod_keyring::revoked_among(&Mailbox(&self.store), &declarations).await else { return };
+        let Ok(revoked) = synod_keyring::revoked_among(&self.mailbox(), &declarations).await else { return };
         let prefixes = declarations.iter().map(|declaration| &declaration.terms.prefix);
         let is_unconfirmed = |prefix: &Bytes| {
             matches!(keyring.writer_of(prefix), Err(NoSecret::Unconfirmed { .. } | NoSecret::NotTaken))
@@ -120,8 +120,12 @@ impl<B: Backend> Encrypting<B> {
         self.rotations_due.set(i64::try_from(due).unwrap_or(i64::MAX));
     }
 
+    fn mailbox(&self) -> Mailbox<'_> {
+        Mailbox(&*self.backend.store)
+    }
+
     async fn newest(&self) -> Result<Arc<Knowledge>, BackendError> {
-        self.follower.newest(&Mailbox(&self.store)).await.map_err(without_rules)
+        self.follower.newest(&self.mailbox()).await.map_err(without_rules)
     }
 
     async fn execute(&self, request: Request) -> Result<Answer, BackendError> {
@@ -129,7 +133,7 @@ impl<B: Backend> Encrypting<B> {
         let mut answer = if values::depends_on_keyring(&request.operation) {
             self.call_encrypted(&request).await?
         } else {
-            self.store.call(request).await?
+            self.backend.store.call(request).await?
         };
         match self.decrypt_answer(&mut answer).await {
             Ok(()) => Ok(answer),
@@ -141,7 +145,7 @@ impl<B: Backend> Encrypting<B> {
     /// Has a request executed with its values encrypted. If it is refused and the keyring has changed meanwhile, it is
     /// encrypted again. So a rotation fails no call.
     async fn call_encrypted(&self, request: &Request) -> Result<Answer, BackendError> {
-        let mut knowledge = self.follower.recent(&Mailbox(&self.store)).await.map_err(without_rules)?;
+        let mut knowledge = self.follower.recent(&self.mailbox()).await.map_err(without_rules)?;
         let mut was_sent = false;
         loop {
             let outcome = self.call_with(&knowledge.keyring, request.clone()).await;
@@ -166,7 +170,7 @@ impl<B: Backend> Encrypting<B> {
                 // Boxed, or every call would need the memory for this future.
                 Box::pin(self.call_guarded(&request.caller, txn, keyring)).await
             }
-            _ => self.store.call(request).await,
+            _ => self.backend.store.call(request).await,
         }
     }
 
@@ -231,9 +235,7 @@ fn needs_newer(answer: &mut Answer, keyring: &Keyring) -> bool {
     response.events.iter().any(|event| lacks_secret(&event.kv) && !is_foreign(&event.kv))
 }
 
-// A method that the trait gains has to be passed on, too, although its default would compile.
-#[warn(clippy::missing_trait_methods)]
-impl<B: Backend> Backend for Encrypting<B> {
+impl Store for Encrypting {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(self.execute(request))
     }
@@ -246,7 +248,7 @@ impl<B: Backend> Backend for Encrypting<B> {
             }
             let knowledge = self.follower.known();
             values::encrypt(&mut request.operation, &knowledge.keyring).ok()?;
-            let mut answer = self.store.call_stale(request).await?;
+            let mut answer = self.backend.store.call_stale(request).await?;
             if needs_newer(&mut answer, &knowledge.keyring) {
                 return None;
             }
@@ -260,14 +262,15 @@ impl<B: Backend> Backend for Encrypting<B> {
             if values::depends_on_keyring(&operation) {
                 return Ok((self.execute(operation.into()).await?, Seq::default()));
             }
-            let (mut answer, seq) = self.store.read(operation).await?;
+            let (mut answer, seq) = self.backend.store.read(operation).await?;
             self.decrypt_answer(&mut answer).await?;
             Ok((answer, seq))
         })
     }
+}
 
+impl Measured for Encrypting {
     fn register_metrics(&self, registry: &mut Registry) {
-        self.store.register_metrics(registry);
         let registry = registry.sub_registry_with_prefix("synod_gateway");
         let help = "Values below an encrypted prefix that were read and were not encrypted";
         registry.register("plain_values", help, self.plain_values.clone());
@@ -280,83 +283,5 @@ impl<B: Backend> Backend for Encrypting<B> {
         registry.register("keyring_generations", "Secrets that the gateway has", ConstGauge::new(generations));
         let help = "Encrypted prefixes that have a revoked reader, or take no values until their owner rotates";
         registry.register("rotations_due", help, self.rotations_due.clone());
-    }
-
-    // No value passes the other methods.
-
-    fn has_quorum(&self) -> bool {
-        self.store.has_quorum()
-    }
-
-    fn has_cleaned_disks(&self) -> Answered<'_, ()> {
-        self.store.has_cleaned_disks()
-    }
-
-    fn are_disks_full(&self) -> bool {
-        self.store.are_disks_full()
-    }
-
-    fn probes(&self) -> Option<&Probes> {
-        self.store.probes()
-    }
-
-    fn is_behind(&self) -> bool {
-        self.store.is_behind()
-    }
-
-    fn falls_behind(&self) -> Answered<'_, ()> {
-        self.store.falls_behind()
-    }
-
-    fn is_shut_out(&self) -> bool {
-        self.store.is_shut_out()
-    }
-
-    fn gets_shut_out(&self) -> Answered<'_, ()> {
-        self.store.gets_shut_out()
-    }
-
-    fn is_suspended(&self) -> Answered<'_, bool> {
-        self.store.is_suspended()
-    }
-
-    fn usage(&self) -> Answered<'_, Option<Usage>> {
-        self.store.usage()
-    }
-
-    fn registration(&self) -> Answered<'_, Option<Registration>> {
-        self.store.registration()
-    }
-
-    fn time_left(&self, lease: &LeaseStatus) -> Answered<'_, Option<Duration>> {
-        self.store.time_left(lease)
-    }
-
-    fn back_up(&self) -> Answered<'_, Option<Result<Download, SaveError>>> {
-        self.store.back_up()
-    }
-
-    fn restored_at(&self) -> Option<Revision> {
-        self.store.restored_at()
-    }
-
-    fn id(&self) -> u64 {
-        self.store.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.store.client()
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.store.secret()
-    }
-
-    fn tells(&self) -> bool {
-        self.store.tells()
-    }
-
-    fn news(&self, since: Seq, quiet: u32) -> Answered<'_, ()> {
-        self.store.news(since, quiet)
     }
 }

@@ -49,7 +49,7 @@ pub(crate) const GLANCE: Duration = Duration::from_secs(1);
 /// A gateway, as one of its clients may use it. All share the rest.
 #[derive(Clone)]
 pub(crate) struct Gateway {
-    pub(crate) backend: Arc<dyn Backend>,
+    pub(crate) backend: Arc<Backend>,
     pub(crate) feed: Arc<Feed>,
     pub(crate) past: Arc<Past>,
     pub(crate) permits: Arc<Permits>,
@@ -82,7 +82,8 @@ pub(crate) struct Gateway {
 
 impl Gateway {
     /// A gateway whose clients come in at these URLs.
-    pub(crate) fn new(backend: Arc<dyn Backend>, urls: &[ListenUrl], options: Options, stopping: Stopping) -> Self {
+    pub(crate) fn new(backend: impl Into<Backend>, urls: &[ListenUrl], options: Options, stopping: Stopping) -> Self {
+        let backend = backend.into();
         let long_answers = Pool::new(options.memory.long_answers_bytes);
         let rights = Arc::<watch::Sender<()>>::default();
         let reader = Arc::new(Reader::new(backend.clone(), long_answers.clone()));
@@ -90,7 +91,7 @@ impl Gateway {
             feed: Arc::new(Feed::new(reader.clone(), rights.clone())),
             past: Arc::new(Past::new(reader)),
             permits: Arc::default(),
-            members: Arc::new(Members::new(backend.client(), this_machine(), urls, &options)),
+            members: Arc::new(Members::new(backend.identity.client, this_machine(), urls, &options)),
             long_answers,
             stream_answers: Pool::for_streams(options.memory.stream_answers_bytes),
             bookmarks: Arc::default(),
@@ -105,8 +106,8 @@ impl Gateway {
             passwords: Arc::default(),
             rights,
             refusals: Arc::default(),
-            tokens: Arc::new(Tokens::new(backend.secret(), options.token_lifetime)),
-            backend,
+            tokens: Arc::new(Tokens::new(backend.identity.secret, options.token_lifetime)),
+            backend: Arc::new(backend),
             options: Arc::new(options.within_limits()),
             stopping,
             caller: None,
@@ -128,7 +129,7 @@ impl Gateway {
     pub(crate) fn header(&self, revision: Revision) -> pb::ResponseHeader {
         self.feed.note_told(revision);
         pb::ResponseHeader {
-            cluster_id: self.backend.id(),
+            cluster_id: self.backend.identity.store,
             member_id: self.members.own.id,
             revision: revision.get(),
             raft_term: 1,
@@ -137,10 +138,10 @@ impl Gateway {
 
     /// Says why nothing can be executed now, if that is so.
     pub(crate) fn check_quorum(&self) -> Result<(), Status> {
-        match self.backend.has_quorum() {
+        match self.backend.health.has_quorum() {
             true => Ok(()),
-            false if self.backend.is_behind() => Err(behind()),
-            false if self.backend.is_shut_out() => Err(shut_out()),
+            false if self.backend.health.is_behind() => Err(behind()),
+            false if self.backend.health.is_shut_out() => Err(shut_out()),
             false => Err(no_leader()),
         }
     }
@@ -148,8 +149,8 @@ impl Gateway {
     /// Returns when waiting for the store has become pointless, and says why.
     pub(crate) async fn loses_store(&self) -> Status {
         tokio::select! {
-            () = self.backend.falls_behind() => behind(),
-            () = self.backend.gets_shut_out() => shut_out(),
+            () = self.backend.health.falls_behind() => behind(),
+            () = self.backend.health.gets_shut_out() => shut_out(),
         }
     }
 
@@ -178,7 +179,7 @@ impl Gateway {
         let time_limit = limits::timeout_of(&operation);
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
-            answer = timeout(time_limit, self.backend.call(request)) => answer,
+            answer = timeout(time_limit, self.backend.store.call(request)) => answer,
             why = self.quorum_is_lost() => {
                 return Err(why.unwrap_or_else(if is_read_only { no_leader } else { cut_off }));
             }
@@ -214,12 +215,12 @@ impl Gateway {
         self.check_stranger().await?;
         let request = Request { caller: self.caller.clone(), operation: operation.clone() };
         let mut fresh = pin!(self.call(operation));
-        if self.backend.has_quorum()
+        if self.backend.health.has_quorum()
             && let Ok(answer) = timeout(FRESH_READ_TIMEOUT, &mut fresh).await
         {
             return answer;
         }
-        match self.backend.call_stale(request).await {
+        match self.backend.store.call_stale(request).await {
             // That revision may exist in a newer state, such as the one from which an earlier part was read.
             None | Some(Answer::Refused(Error::FutureRevision)) => fresh.await,
             Some(Answer::Refused(error)) => Err(refused(error)),
@@ -230,7 +231,8 @@ impl Gateway {
     /// Waits for a quorum, for a while.
     async fn quorum_is_there(&self) -> Result<(), Status> {
         for _ in 0..QUORUM_MISSES {
-            if self.backend.has_quorum() || self.backend.is_behind() || self.backend.is_shut_out() {
+            if self.backend.health.has_quorum() || self.backend.health.is_behind() || self.backend.health.is_shut_out()
+            {
                 break;
             }
             sleep(QUORUM_CHECK).await;
@@ -251,10 +253,10 @@ impl Gateway {
         let mut misses = 0;
         while misses < QUORUM_MISSES {
             sleep(QUORUM_CHECK).await;
-            if self.backend.is_shut_out() {
+            if self.backend.health.is_shut_out() {
                 return Some(shut_out());
             }
-            misses = if self.backend.has_quorum() { 0 } else { misses + 1 };
+            misses = if self.backend.health.has_quorum() { 0 } else { misses + 1 };
         }
         None
     }
@@ -262,7 +264,7 @@ impl Gateway {
     /// The same for an operation that may have changed keys, so that watches ask for events at once.
     pub(crate) async fn change(&self, operation: Operation) -> Result<Answer, Status> {
         let answer = self.call(operation).await;
-        if !self.backend.tells() {
+        if !self.backend.news.tells() {
             self.feed.hurry();
         }
         answer

@@ -24,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(7);
 pub(crate) type Renewed = Result<(Revision, Seconds), Status>;
 
 pub(crate) struct Leases {
-    backend: Arc<dyn Backend>,
+    backend: Backend,
     asks: mpsc::Sender<Ask>,
     /// Taken by [`Leases::run`].
     asked: Turn<mpsc::Receiver<Ask>>,
@@ -36,7 +36,7 @@ struct Ask {
 }
 
 impl Leases {
-    pub(crate) fn new(backend: Arc<dyn Backend>) -> Self {
+    pub(crate) fn new(backend: Backend) -> Self {
         let (asks, asked) = mpsc::channel(MAX_RENEWALS);
         Self { backend, asks, asked: Turn::new(asked) }
     }
@@ -98,9 +98,9 @@ impl Leases {
     /// Repeats a request as long as another attempt may succeed.
     async fn insist(&self, request: Request) -> Result<Answer, BackendError> {
         loop {
-            match self.backend.call(request.clone()).await {
+            match self.backend.store.call(request.clone()).await {
                 Err(BackendError::Unknown) => {}
-                Err(BackendError::NoQuorum) if self.backend.has_quorum() => {}
+                Err(BackendError::NoQuorum) if self.backend.health.has_quorum() => {}
                 answer => return answer,
             }
             sleep(PACE).await;

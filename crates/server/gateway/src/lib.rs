@@ -48,7 +48,7 @@ mod tokens;
 mod url;
 mod watches;
 
-pub use backend::{Answered, Backend, BackendError};
+pub use backend::{Administration, Answered, Backend, BackendError, Health, Identity, Measured, News, Store};
 pub use cache::CACHE_BYTES;
 pub use cluster::{Cluster, FallenBehind};
 pub use compaction::{Compaction, CompactionError, CompactionMode};
@@ -56,7 +56,6 @@ pub use duration::{NoDuration, parse_duration};
 pub use encryption::Encrypting;
 pub use environment::{Unsupported, check_variable};
 pub use memory::MemoryShares;
-pub use metrics::Probes;
 pub use options::Options;
 pub use server::{Endpoint, Endpoints, ServeError, serve, serve_until};
 pub use synod_net::http::{Address, Listener, NoAddress};

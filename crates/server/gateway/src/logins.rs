@@ -61,7 +61,8 @@ impl Gateway {
         }
         // Without a quorum nobody can disable authentication, and users may still read what is stale.
         let is_still_enabled = self.last_authentication.get().is_some_and(|(authentication, asked_at)| {
-            authentication == Authentication::Enabled && (asked_at.elapsed() < FRESH_FOR || !self.backend.has_quorum())
+            authentication == Authentication::Enabled
+                && (asked_at.elapsed() < FRESH_FOR || !self.backend.health.has_quorum())
         });
         if !is_still_enabled {
             // Boxed, because the future of every call has room for this one.
@@ -75,7 +76,7 @@ impl Gateway {
         if !self.options.status_needs_login {
             return Ok(());
         }
-        if self.backend.has_quorum() {
+        if self.backend.health.has_quorum() {
             // Every user may list the alarms.
             match timeout(GLANCE, self.call(Operation::Alarm(AlarmRequest::List))).await {
                 Ok(Ok(_)) => return Ok(()),

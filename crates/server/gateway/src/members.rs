@@ -153,7 +153,7 @@ impl Gateway {
 
     /// Learns which gateways there are now, if the replicas tell that soon.
     pub(crate) async fn glance_at_members(&self) {
-        if self.backend.has_quorum() {
+        if self.backend.health.has_quorum() {
             // Otherwise the last list stands.
             let _ = timeout(GLANCE, self.list_gateways()).await;
         }
@@ -161,7 +161,7 @@ impl Gateway {
 
     /// Whether the store knows of another gateway, with any key. False without a quorum.
     pub(crate) async fn has_other_gateways(&self) -> bool {
-        if !self.backend.has_quorum() {
+        if !self.backend.health.has_quorum() {
             return false;
         }
         let all = self.list_gateways().await.unwrap_or_default();

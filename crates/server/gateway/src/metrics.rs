@@ -5,7 +5,7 @@
 mod calls;
 mod replicas;
 
-pub use replicas::Probes;
+pub(crate) use replicas::Probes;
 
 use crate::ETCD_VERSION;
 use crate::condition::Condition;
@@ -98,19 +98,20 @@ pub(crate) async fn page(gateway: &Gateway) -> String {
     let condition = gateway.glance().await;
     let mut registry = Registry::default();
     gateway.metrics.register(&mut registry);
-    gateway.backend.probes().inspect(|probes| probes.register(&mut registry));
-    gateway.backend.register_metrics(&mut registry);
+    for part in &gateway.backend.metrics {
+        part.register_metrics(&mut registry);
+    }
     register_process(&mut registry);
     register_refusals(&mut registry, refusals(gateway, condition.as_ref()));
     let mut gauge = |name: &str, help: &str, value: u64| registry.register(name, help, ConstGauge::new(value));
-    let has_quorum = gateway.backend.has_quorum().into();
+    let has_quorum = gateway.backend.health.has_quorum().into();
     let is_leader = has_quorum * u64::from(gateway.members.leader() == gateway.members.own.id);
     gauge("etcd_server_has_leader", "Whether enough replicas take part to order a write", has_quorum);
     gauge("etcd_server_is_leader", "Whether this gateway is the member that counts as the leader", is_leader);
     gauge(
         "synod_gateway_behind",
         "Whether the cluster has lost acknowledged writes",
-        gateway.backend.is_behind().into(),
+        gateway.backend.health.is_behind().into(),
     );
     for name in ["synod_gateway_watches", "etcd_debugging_mvcc_watcher_total"] {
         gauge(name, "Watches of all clients", gateway.feed.watches() as u64);
@@ -160,7 +161,8 @@ fn as_prometheus_text(open_metrics: &str) -> String {
 fn refusals(gateway: &Gateway, condition: Option<&Condition>) -> Vec<(&'static str, bool)> {
     let is_present = |obstacle| condition.is_some_and(|condition| condition.obstacles.contains(obstacle));
     let obstacles = Obstacle::ALL.map(|obstacle| (obstacle.label(), is_present(obstacle)));
-    let of_key = [("key", gateway.backend.is_shut_out()), ("suspension", gateway.last_condition.was_suspended())];
+    let of_key =
+        [("key", gateway.backend.health.is_shut_out()), ("suspension", gateway.last_condition.was_suspended())];
     obstacles.into_iter().chain(of_key).collect()
 }
 

@@ -103,7 +103,8 @@ impl Gateway {
         loop {
             self.denials.news.notified().await;
             // A suspension denies every call, and has a line of its own.
-            let ask = async { self.check_suspension().await.ok().and(self.backend.registration().await) };
+            let ask =
+                async { self.check_suspension().await.ok().and(self.backend.administration.registration().await) };
             let registration = timeout(PATIENCE, ask).await.ok().flatten();
             let needs = std::mem::take(&mut *self.denials.needs.lock().unwrap_or_else(PoisonError::into_inner));
             let explain = |Registration { name, rights, .. }| {

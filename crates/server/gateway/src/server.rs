@@ -143,10 +143,10 @@ impl Options {
 /// [`ServeError`], before it has answered anybody.
 pub fn serve(
     listener: impl Into<Listener>,
-    backend: Arc<dyn Backend>,
+    backend: impl Into<Backend>,
     options: Options,
 ) -> Answered<'static, Result<(), ServeError>> {
-    serve_at(listener.into(), backend, options)
+    serve_at(listener.into(), backend.into(), options)
 }
 
 /// Serves at all these endpoints until `stop` is ready. Then it accepts no more connections, ends streams and waits for
@@ -157,7 +157,7 @@ pub fn serve(
 #[inline(never)]
 pub fn serve_until(
     endpoints: Endpoints,
-    backend: Arc<dyn Backend>,
+    backend: Backend,
     options: Options,
     stop: Answered<'static, ()>,
 ) -> Answered<'static, Result<(), ServeError>> {
@@ -166,11 +166,7 @@ pub fn serve_until(
 
 /// Neither generic nor `async`, so that the gateway is compiled here, and not again in each crate that starts one.
 #[inline(never)]
-fn serve_at(
-    listener: Listener,
-    backend: Arc<dyn Backend>,
-    options: Options,
-) -> Answered<'static, Result<(), ServeError>> {
+fn serve_at(listener: Listener, backend: Backend, options: Options) -> Answered<'static, Result<(), ServeError>> {
     Box::pin(async move {
         let url = ListenUrl { address: listener.address()?, has_tls: options.tls.is_some() };
         let endpoints = Endpoints { clients: vec![Endpoint { listener, url }], monitoring: Vec::new() };
@@ -180,7 +176,7 @@ fn serve_at(
 
 async fn run(
     endpoints: Endpoints,
-    backend: Arc<dyn Backend>,
+    backend: Backend,
     options: Options,
     told_to_stop: Answered<'static, ()>,
 ) -> Result<(), ServeError> {

@@ -50,7 +50,7 @@ impl Gateway {
     /// Returns when the space of all data compacted so far is free, and the replicas' files have shrunk.
     pub(crate) async fn defragment(&self) -> Result<(), Status> {
         self.sweep().await?;
-        timeout(SWEEP_TIMEOUT, self.backend.has_cleaned_disks()).await.map_err(|_| timed_out())
+        timeout(SWEEP_TIMEOUT, self.backend.administration.has_cleaned_disks()).await.map_err(|_| timed_out())
     }
 
     /// Compacts with the rights of the caller. The space is freed soon after. Returns the revision of the store.
@@ -70,14 +70,15 @@ impl Gateway {
     async fn retains_events_for_watches(&self) -> bool {
         let nothing = EventsRequest { from: Position::first(Revision::new(i64::MAX)), ..EventsRequest::default() };
         let asked = async {
-            self.backend.usage().await.is_some() && self.itself().call(Operation::RetainedEvents(nothing)).await.is_ok()
+            self.backend.administration.usage().await.is_some()
+                && self.itself().call(Operation::RetainedEvents(nothing)).await.is_ok()
         };
-        self.backend.has_quorum() && timeout(GLANCE, asked).await.unwrap_or(false)
+        self.backend.health.has_quorum() && timeout(GLANCE, asked).await.unwrap_or(false)
     }
 
     /// In any other store, a compaction could overtake watches that keep up.
     async fn wait_for_own_watches(&self, revision: Revision) {
-        if self.backend.has_quorum() {
+        if self.backend.health.has_quorum() {
             // If the events cannot be read, the compaction may be what helps.
             let _ = timeout(OWN_WATCHES_TIMEOUT, self.feed.has_passed(revision)).await;
         }

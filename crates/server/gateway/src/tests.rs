@@ -12,6 +12,7 @@ mod endpoints;
 mod environment;
 mod epochs;
 mod etcdctl;
+pub(crate) mod fake;
 mod json;
 mod large;
 mod locks;
@@ -35,7 +36,8 @@ mod websocket;
 mod wire;
 
 use crate::api::etcdserverpb as pb;
-use crate::{Backend, Options, serve};
+use crate::{Administration, Answered, Backend, BackendError, Health, Identity, News, Options, Store, serve};
+use fake::Fake;
 use hyper::http::uri::PathAndQuery;
 use prost::Message;
 use std::net::SocketAddr;
@@ -63,7 +65,16 @@ impl Served {
     }
 }
 
-impl<B: Backend> Served<B> {
+impl<F: Fake> From<Arc<F>> for Backend {
+    fn from(fake: Arc<F>) -> Self {
+        fake.backend()
+    }
+}
+
+impl<B> Served<B>
+where
+    Arc<B>: Into<Backend>,
+{
     async fn with(store: Arc<B>) -> Self {
         Self::with_options(store, Options::default()).await
     }
@@ -71,11 +82,13 @@ impl<B: Backend> Served<B> {
     async fn with_options(store: Arc<B>, options: Options) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let (mut task, backend) = (JoinSet::new(), store.clone());
+        let (mut task, backend) = (JoinSet::new(), store.clone().into());
         task.spawn(async move { serve(listener, backend, options).await.unwrap() });
         Self { address, store, channel: connect(address).await, _task: task }
     }
+}
 
+impl<B> Served<B> {
     fn client(&self) -> Grpc<Channel> {
         Grpc::new(self.channel.clone()).max_decoding_message_size(usize::MAX)
     }
@@ -124,11 +137,8 @@ async fn connect(address: SocketAddr) -> Channel {
     Endpoint::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap()
 }
 
-impl Backend for Memory {
-    fn call(
-        &self,
-        request: synod_etcd::Request,
-    ) -> crate::Answered<'_, Result<synod_etcd::Answer, crate::BackendError>> {
+impl Fake for Memory {
+    fn call(&self, request: synod_etcd::Request) -> Answered<'_, Result<synod_etcd::Answer, BackendError>> {
         Box::pin(async move {
             if let Operation::Events(events) | Operation::RetainedEvents(events) = &request.operation {
                 self.event_reads.send_modify(|reads| reads.push(events.from.revision.get()));
@@ -146,19 +156,11 @@ impl Backend for Memory {
         *self.is_shut_out.borrow()
     }
 
-    fn gets_shut_out(&self) -> crate::Answered<'_, ()> {
+    fn gets_shut_out(&self) -> Answered<'_, ()> {
         Box::pin(async { drop(self.is_shut_out.subscribe().wait_for(|is_shut_out| *is_shut_out).await) })
-    }
-
-    fn id(&self) -> u64 {
-        0x1234_5678_9abc_def0
     }
 
     fn client(&self) -> synod_kernel::ClientId {
         self.client
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [7; 32]
     }
 }

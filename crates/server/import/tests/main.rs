@@ -6,6 +6,8 @@
 
 #[path = "decoders/check.rs"]
 mod check;
+#[path = "../../gateway/src/tests/fake.rs"]
+mod fake;
 mod files;
 #[path = "../../../library/kernel/tests/decoders/harness.rs"]
 #[allow(dead_code, reason = "only etcd can write this corpus")]
@@ -18,6 +20,7 @@ mod tls;
 mod verdict;
 
 use std::io::Cursor;
+use synod_gateway::{Administration, Answered, Backend, BackendError, Health, Identity, News, Store};
 use synod_import::{FileError, Import, read_database};
 use synod_state::map::MerkleMap;
 

@@ -1,12 +1,13 @@
 //! A gateway with a store in this process stands in for a running etcd. The store can change between any two calls.
 
+use crate::fake::Fake;
 use crate::{fixture, read};
 use bytes::Bytes;
 use std::sync::{Arc, Mutex};
 use synod_etcd::{
     Answer, AuthRequest, Contents, EtcdStore, KeyValue, LeaseId, Level, Levels, Operation, PutRequest, Request, Seconds,
 };
-use synod_gateway::{Answered, Backend, BackendError, Endpoint, Endpoints, Options, serve_until};
+use synod_gateway::{Answered, BackendError, Endpoint, Endpoints, Options, serve_until};
 use synod_import::{Access, Identity, Import, Login, RunningError, Source, read_running};
 use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
@@ -25,7 +26,7 @@ fn execute(map: &mut MerkleMap, request: &Request) -> Answer {
     Answer::parse(&store.apply(&mut Space::new(map), &context, &request.to_bytes().into())).unwrap()
 }
 
-impl Backend for Store {
+impl Fake for Store {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         let (map, meanwhile) = &mut *self.0.lock().unwrap();
         if matches!(&request.operation, Operation::Range(page) if page.range.key.starts_with(b"/app/")) {
@@ -34,18 +35,6 @@ impl Backend for Store {
             }
         }
         Box::pin(std::future::ready(Ok(execute(map, &request))))
-    }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> ClientId {
-        ClientId::new([1; 32])
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [7; 32]
     }
 }
 
@@ -67,7 +56,7 @@ async fn import(contents: Contents, login: Option<Login>, meanwhile: &[Operation
     let access = Access { endpoint, login, ..Access::default() };
     let never = Box::pin(std::future::pending());
     tokio::select! {
-        ended = serve_until(endpoints, Arc::new(store), Options::default(), never) => panic!("{ended:?}"),
+        ended = serve_until(endpoints, Arc::new(store).backend(), Options::default(), never) => panic!("{ended:?}"),
         import = read_running(&access, &NO_KEYS) => import,
     }
 }

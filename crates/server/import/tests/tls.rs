@@ -3,6 +3,7 @@
 //! The certificates in `tls/` are for 127.0.0.1 and are marked as those of authorities, as `openssl req -x509` makes
 //! them. All have the key in `key.pem`, and `issued.pem` is signed by `self-signed.pem`.
 
+use crate::fake::Fake;
 use crate::running::Store;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
@@ -33,7 +34,7 @@ impl Case {
         let files = TlsFiles { certificate: file(self.shown), key: file("key"), clients: None };
         let tls = Some(Arc::new(Tls::open(files, TlsProtocols::default()).unwrap()));
         let endpoints = Endpoints { clients: vec![endpoint], monitoring: Vec::new() };
-        let (store, never) = (Arc::new(Store(Mutex::default())), Box::pin(std::future::pending()));
+        let (store, never) = (Arc::new(Store(Mutex::default())).backend(), Box::pin(std::future::pending()));
         let endpoint = format!("https://{}:{}", self.host, address.port());
         let access = Access { endpoint, authorities: Some(file(self.trusted)), ..Access::default() };
         let empty = MerkleMap::new();

@@ -13,7 +13,7 @@ use std::time::Duration;
 use synod_etcd::encryption::{ClientKeys, EncryptionRequest, EncryptionResponse, Fingerprint};
 use synod_etcd::{Answer, Error, KeyRange, KeyValue, Operation, RangeRequest, RangeResponse};
 use synod_folders::ClientFolder;
-use synod_gateway::{Backend, BackendError, Cluster};
+use synod_gateway::{Administration, BackendError, Cluster, Store as _};
 use synod_governance::Rights;
 use synod_stores::name::Store;
 use tokio::time::timeout;

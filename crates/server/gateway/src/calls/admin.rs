@@ -140,7 +140,7 @@ pub(super) fn watch_health(
 
 fn health_of(gateway: &Gateway, service: &str) -> ServingStatus {
     match service {
-        "" if gateway.backend.has_quorum() => ServingStatus::Serving,
+        "" if gateway.backend.health.has_quorum() => ServingStatus::Serving,
         "" => ServingStatus::NotServing,
         _ => ServingStatus::ServiceUnknown,
     }

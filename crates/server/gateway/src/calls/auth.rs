@@ -119,7 +119,11 @@ async fn authenticate(
     let asked = ask(&gateway.itself(), AuthRequest::UserPassword { name: name.clone() }).await;
     let (revision, known) = match asked {
         Err(why) if why.message() == Error::PermissionDenied.text() => {
-            let cause = if gateway.backend.is_suspended().await { "is suspended" } else { "lacks the right --logins" };
+            let cause = if gateway.backend.administration.is_suspended().await {
+                "is suspended"
+            } else {
+                "lacks the right --logins"
+            };
             return Err(beyond(Error::PermissionDenied, &format!("this gateway's key {cause}")));
         }
         asked => asked?,

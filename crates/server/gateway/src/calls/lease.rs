@@ -130,7 +130,7 @@ async fn many_keys(gateway: &Gateway, id: LeaseId) -> Result<Vec<Bytes>, Status>
 /// What the replicas' clocks say, and at most what was granted. It is rounded up, because they end a lease more than a
 /// second after its time.
 async fn seconds_left(gateway: &Gateway, lease: &LeaseStatus) -> i64 {
-    let left = gateway.backend.time_left(lease).await;
+    let left = gateway.backend.administration.time_left(lease).await;
     left.and_then(|left| left.as_millis().div_ceil(1000).try_into().ok()).unwrap_or(i64::MAX).min(lease.ttl.get())
 }
 

@@ -32,7 +32,7 @@ async fn send(gateway: &Gateway, parts: &Outlet) -> Result<(), Status> {
     let revision = gateway.must_be_root().await?;
     let busy = |_| Status::resource_exhausted("synod: this gateway is sending a snapshot already; try again later");
     let _turn = gateway.snapshots.try_acquire().map_err(busy)?;
-    let download = gateway.backend.back_up().await;
+    let download = gateway.backend.administration.back_up().await;
     let mut download = download.ok_or_else(|| Status::unimplemented("this store has no snapshots"))?.map_err(status)?;
     if gateway.options.sends_current_snapshots {
         download.leave_history_out(&synod_etcd::current_state());

@@ -6,7 +6,7 @@
 //! the quorum away. They cannot make one up either: it takes f+1 correct replicas that are there, and one that is in a
 //! view.
 
-use crate::Probes;
+use crate::metrics::Probes;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

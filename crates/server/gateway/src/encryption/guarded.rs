@@ -4,7 +4,7 @@
 
 use super::Encrypting;
 use super::comparisons::{self, Compared};
-use crate::backend::{Backend, BackendError};
+use crate::backend::BackendError;
 use bytes::Bytes;
 use futures_util::future::join_all;
 use std::collections::HashMap;
@@ -24,8 +24,8 @@ const READS_MAX: usize = 8;
 type Outcome = Result<Answer, BackendError>;
 
 /// One call with a transaction that compares encrypted values.
-struct Guarded<'c, B> {
-    gateway: &'c Encrypting<B>,
+struct Guarded<'c> {
+    gateway: &'c Encrypting,
     caller: &'c Option<Caller>,
     txn: &'c TxnRequest,
     keyring: &'c Keyring,
@@ -33,7 +33,7 @@ struct Guarded<'c, B> {
     plain: Mutex<HashMap<Bytes, Digest>>,
 }
 
-impl<B: Backend> Encrypting<B> {
+impl Encrypting {
     /// The values that `txn` writes are encrypted already, and it compares some that `keyring` covers.
     pub(super) async fn call_guarded(&self, caller: &Option<Caller>, txn: &TxnRequest, keyring: &Keyring) -> Outcome {
         let call = Guarded { gateway: self, caller, txn, keyring, plain: Mutex::default() };
@@ -51,7 +51,7 @@ impl<B: Backend> Encrypting<B> {
     }
 }
 
-impl<B: Backend> Guarded<'_, B> {
+impl Guarded<'_> {
     async fn attempt_by_forecasts(&self, key: Bytes) -> ControlFlow<Outcome, Infallible> {
         let forecasts = &self.gateway.forecasts;
         let interest = forecasts.join(self.caller.clone(), key.clone());
@@ -102,7 +102,8 @@ impl<B: Backend> Guarded<'_, B> {
     async fn read_page(&self, range: KeyRange) -> ControlFlow<Outcome, RangeResponse> {
         let operation = Operation::Range(RangeRequest { range: range.clone(), ..RangeRequest::default() });
         let read = async {
-            let mut answer = self.gateway.store.call(Request { caller: self.caller.clone(), operation }).await?;
+            let mut answer =
+                self.gateway.backend.store.call(Request { caller: self.caller.clone(), operation }).await?;
             if let Answer::Range(page) = &answer
                 && range.is_one()
             {
@@ -133,7 +134,7 @@ impl<B: Backend> Guarded<'_, B> {
     /// Sends an attempt. The call goes on only if its guard has failed.
     async fn send(&self, attempt: TxnRequest) -> ControlFlow<Outcome> {
         let request = Request { caller: self.caller.clone(), operation: Operation::Txn(attempt) };
-        match self.gateway.store.call(request).await {
+        match self.gateway.backend.store.call(request).await {
             Ok(Answer::Txn(response)) if response.succeeded => Break(comparisons::inner_answer(response)),
             Ok(Answer::Txn(_)) => Continue(()),
             other => Break(other),

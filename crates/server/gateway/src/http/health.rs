@@ -35,7 +35,7 @@ const CHECKS: [(&str, &str, Check); 5] = [
 /// Fails for an alarm that is not excluded, and then for want of a quorum, unless the query says `serializable=true`.
 pub(super) async fn health(gateway: &Gateway, uri: &Uri) -> Response<Body> {
     let (condition, reached) = match values(uri, "serializable").next() {
-        Some("true") if !gateway.backend.is_shut_out() => (gateway.glance().await, Ok(())),
+        Some("true") if !gateway.backend.health.is_shut_out() => (gateway.glance().await, Ok(())),
         Some(_) | None => gateway.examine().await,
     };
     let alarms = condition.unwrap_or_default().alarms;
@@ -105,7 +105,7 @@ async fn run(gateway: &Gateway, check: Check) -> Result<(), String> {
             };
             let outcome = match read.await {
                 // The replicas have answered, although the gateway's key may not read this key.
-                Err(why) if is_refusal(&why, Error::PermissionDenied) && !gateway.backend.is_shut_out() => {
+                Err(why) if is_refusal(&why, Error::PermissionDenied) && !gateway.backend.health.is_shut_out() => {
                     gateway.check_suspension().await
                 }
                 read => read.map(drop),

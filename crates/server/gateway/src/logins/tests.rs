@@ -2,11 +2,11 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::tests::fake::Fake;
 use crate::tests::store::{Memory, user};
-use crate::{Answered, Backend, BackendError, Options};
+use crate::{Answered, BackendError, Options};
 use std::sync::Arc;
 use synod_etcd::{AuthRevision, KeyRange, RangeRequest, Request};
-use synod_kernel::ClientId;
 use synod_net::http::Stop;
 use tokio::time::advance;
 use tonic::Code;
@@ -19,7 +19,7 @@ struct Replicas {
     seems_up: bool,
 }
 
-impl Backend for Replicas {
+impl Fake for Replicas {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         self.store.call(request)
     }
@@ -31,18 +31,6 @@ impl Backend for Replicas {
 
     fn has_quorum(&self) -> bool {
         self.seems_up || self.store.has_quorum()
-    }
-
-    fn id(&self) -> u64 {
-        self.store.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.store.client()
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.store.secret()
     }
 }
 

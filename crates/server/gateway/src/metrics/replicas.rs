@@ -15,7 +15,7 @@ type Peer = [(&'static str, String); 1];
 
 /// The outcomes of the questions that a gateway asks each replica about its status.
 #[derive(Debug)]
-pub struct Probes {
+pub(crate) struct Probes {
     round_trips: Family<Peer, Histogram, fn() -> Histogram>,
     failures: Family<Peer, Counter>,
     view_changes: Counter,
@@ -78,7 +78,7 @@ impl Probes {
         }
     }
 
-    pub(super) fn register(&self, registry: &mut Registry) {
+    pub(crate) fn register(&self, registry: &mut Registry) {
         let help = "How long a replica took to tell the gateway its status";
         registry.register("etcd_network_peer_round_trip_time_seconds", help, self.round_trips.clone());
         let help = "Questions about its status that a replica did not answer";

@@ -1,12 +1,13 @@
 //! Users: how they log in, and what they may do.
 
 use super::Served;
+use super::fake::Fake;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
+use crate::Options;
 use crate::api::{authpb, etcdserverpb as pb};
 use crate::gateway::Gateway;
 use crate::tokens::Tokens;
-use crate::{Backend, Options};
 use authpb::permission::Type;
 use prost::Message;
 use std::sync::Arc;
@@ -226,7 +227,7 @@ async fn a_watch_outlasts_a_new_password_but_not_its_user() {
 async fn the_last_of_more_watches_than_one_transaction_can_check_ends_with_its_permission() {
     let gateway = Served::start().await;
     gateway.store.enable_users(&["a", "c"]);
-    let tokens = Tokens::new(gateway.store.secret(), Duration::MAX);
+    let tokens = Tokens::new(gateway.store.clone().backend().identity.secret, Duration::MAX);
     let [ann, root] = ["ann", "root"].map(|name| tokens.issue(name, AuthRevision::new(i64::MAX)));
     let mut watching = Watching::start_with(&gateway, |requests| with_token(&ann, requests)).await;
     for _ in 0..MAX_TXN_OPERATIONS {

@@ -7,6 +7,7 @@ use crate::api::v3electionpb::{
     ResignResponse,
 };
 use crate::api::v3lockpb::{LockRequest, LockResponse, UnlockRequest, UnlockResponse};
+use crate::tests::fake::Fake;
 use crate::{Options, ServeError, serve};
 use pb::compare::{CompareResult, CompareTarget, TargetUnion};
 use pb::request_op::Request as Op;
@@ -224,7 +225,7 @@ impl Vanishing {
     }
 }
 
-impl crate::Backend for Vanishing {
+impl Fake for Vanishing {
     fn call(
         &self,
         request: synod_etcd::Request,
@@ -238,18 +239,6 @@ impl crate::Backend for Vanishing {
 
     fn has_quorum(&self) -> bool {
         self.writes() == 0
-    }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> synod_kernel::ClientId {
-        super::store::CLIENT
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [1; 32]
     }
 }
 

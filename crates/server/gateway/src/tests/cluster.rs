@@ -4,7 +4,7 @@ use super::Served;
 use super::maintenance::hash;
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
-use crate::{Backend, BackendError, Cluster};
+use crate::{BackendError, Cluster, Health, News, Store};
 use std::fs;
 use std::future::Future;
 use std::iter;

@@ -7,7 +7,8 @@ use super::store::{CLIENT, Memory};
 use super::watches::{Watching, prefix};
 use super::{Served, pb};
 use crate::encryption::Mailbox;
-use crate::{Answered, Backend, BackendError, Encrypting};
+use crate::tests::fake::Fake;
+use crate::{Answered, BackendError, Encrypting, Store};
 use bytes::Bytes;
 use futures_util::future::join_all;
 use std::path::Path;
@@ -77,7 +78,7 @@ impl Owner {
     }
 
     /// A gateway that trusts this owner.
-    fn gateway(&self) -> Encrypting<Spied> {
+    fn gateway(&self) -> Keyed<Spied> {
         trusting(self.spied())
     }
 
@@ -86,7 +87,8 @@ impl Owner {
         let mut memory = synod_keyring::Memory::default();
         memory.insist_on(self.declaration.clone().unwrap());
         let follower = Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory);
-        let known = follower.newest(&Mailbox(&self.store)).await.unwrap();
+        let backend = Arc::new(self.store.as_client(self.store.client)).backend();
+        let known = follower.newest(&Mailbox(&*backend.store)).await.unwrap();
         Operation::Put(put(key, known.keyring.encrypt(key.as_bytes(), value.into()).unwrap()))
     }
 
@@ -101,17 +103,39 @@ impl Owner {
     }
 }
 
-fn trusting<B: Backend>(store: B) -> Encrypting<B> {
+/// A store that encrypts, and the store behind it.
+struct Keyed<F> {
+    encrypting: Arc<Encrypting>,
+    store: Arc<F>,
+}
+
+impl<F> Keyed<F> {
+    fn store(&self) -> &F {
+        &self.store
+    }
+}
+
+impl<F> std::ops::Deref for Keyed<F> {
+    type Target = Encrypting;
+
+    fn deref(&self) -> &Encrypting {
+        &self.encrypting
+    }
+}
+
+fn trusting<F: Fake>(store: F) -> Keyed<F> {
     let mut memory = synod_keyring::Memory::default();
     memory.trust(owner_identity().keys().fingerprint()).unwrap();
     encrypting(store, memory)
 }
 
-fn encrypting<B: Backend>(store: B, memory: synod_keyring::Memory) -> Encrypting<B> {
-    Encrypting::new(store, Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory))
+fn encrypting<F: Fake>(store: F, memory: synod_keyring::Memory) -> Keyed<F> {
+    let store = Arc::new(store);
+    let follower = Follower::new(KeyringFile::in_folder(Path::new("/no such folder")), reader(), memory);
+    Keyed { encrypting: Arc::new(Encrypting::new(store.clone().backend(), follower)), store }
 }
 
-fn has_seen(gateway: &Encrypting<Spied>, text: &str) -> bool {
+fn has_seen(gateway: &Keyed<Spied>, text: &str) -> bool {
     String::from_utf8_lossy(&gateway.store().seen.lock().unwrap()).contains(text)
 }
 
@@ -133,7 +157,7 @@ struct Spied {
     interruptions: Mutex<Vec<Option<Operation>>>,
 }
 
-impl Backend for Spied {
+impl Fake for Spied {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         self.seen.lock().unwrap().extend(request.to_bytes());
         if let Some(Some(write)) = self.interruptions.lock().unwrap().pop() {
@@ -148,18 +172,6 @@ impl Backend for Spied {
 
     fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {
         Box::pin(async move { self.call(request).await.ok() })
-    }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> ClientId {
-        CLIENT
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [7; 32]
     }
 }
 
@@ -350,7 +362,7 @@ async fn encrypted_values_cannot_be_sorted() {
 #[tokio::test]
 async fn an_unreadable_value_fails_only_the_calls_and_watches_that_need_it() {
     let owner = Owner::declared();
-    let gateway = Served::with(Arc::new(trusting(owner.store.as_client(CLIENT)))).await;
+    let gateway = Served::with(trusting(owner.store.as_client(CLIENT)).encrypting).await;
     let forged = owner.forged_value();
     let mut watching = Watching::start(&gateway).await;
     watching.create(prefix("s/", "s0")).await;

@@ -6,7 +6,8 @@ use super::tls::{files, open};
 use super::watches::{Watching, prefix};
 use super::{Served, connect};
 use crate::api::{etcdserverpb as pb, v3lockpb};
-use crate::{Address, Answered, Backend, BackendError, ClientCertificates, Endpoint, Endpoints, ListenUrl, Options};
+use crate::tests::fake::Fake;
+use crate::{Address, Answered, BackendError, ClientCertificates, Endpoint, Endpoints, ListenUrl, Options};
 use crate::{ServeError, TlsFiles, Url, UrlError, serve_until};
 use std::future::pending;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -38,7 +39,7 @@ async fn fetch(address: SocketAddr, request: &str, headers: &str) -> String {
 }
 
 fn serve(endpoints: Endpoints, options: Options) -> JoinSet<Result<(), ServeError>> {
-    JoinSet::from_iter([serve_until(endpoints, Arc::new(Memory::default()), options, Box::pin(pending()))])
+    JoinSet::from_iter([serve_until(endpoints, Arc::new(Memory::default()).into(), options, Box::pin(pending()))])
 }
 
 #[test]
@@ -155,7 +156,7 @@ struct Slow {
     answers: Semaphore,
 }
 
-impl Backend for Slow {
+impl Fake for Slow {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(async move {
             // As with replicas, nothing is carried out for a task that is dropped before its turn.
@@ -168,18 +169,6 @@ impl Backend for Slow {
             answer
         })
     }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> synod_kernel::ClientId {
-        super::store::CLIENT
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [1; 32]
-    }
 }
 
 /// A gateway that stops when the sender is dropped. The set has its end.
@@ -187,7 +176,7 @@ async fn stoppable() -> (Served<Slow>, oneshot::Sender<()>, JoinSet<Result<(), S
     let store = Arc::new(Slow { store: Memory::default(), puts: watch::Sender::new(0), answers: Semaphore::new(0) });
     let ((endpoint, address), (stop, told)) = (bind("http://127.0.0.1").await, oneshot::channel());
     let endpoints = Endpoints { clients: vec![endpoint], ..Endpoints::default() };
-    let served = serve_until(endpoints, store.clone(), Options::default(), Box::pin(async { drop(told.await) }));
+    let served = serve_until(endpoints, store.clone().into(), Options::default(), Box::pin(async { drop(told.await) }));
     let ended = JoinSet::from_iter([served]);
     (Served { address, store, channel: connect(address).await, _task: JoinSet::new() }, stop, ended)
 }

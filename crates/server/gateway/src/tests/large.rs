@@ -6,13 +6,13 @@ use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, mvccpb};
 use crate::gateway::Gateway;
-use crate::{Answered, Backend, BackendError, MemoryShares, Options};
+use crate::tests::fake::Fake;
+use crate::{Answered, BackendError, MemoryShares, Options};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 use synod_etcd::{Answer, LeaseId, Level, Operation, PutRequest, Request, Revision, USUAL_CHANGES};
-use synod_kernel::ClientId;
 use synod_net::http::Stop;
 use tokio::time::timeout;
 use tonic::client::Grpc;
@@ -47,7 +47,7 @@ fn with_long_answers(long_answers_bytes: usize) -> Options {
     Options { memory: MemoryShares { long_answers_bytes, ..MemoryShares::FULL }, ..Options::default() }
 }
 
-async fn list(gateway: &Served<impl Backend>, revision: i64) -> Result<pb::RangeResponse, Status> {
+async fn list(gateway: &Served<impl Sized>, revision: i64) -> Result<pb::RangeResponse, Status> {
     let all = pb::RangeRequest { key: "k".into(), range_end: "l".into(), revision, ..Default::default() };
     gateway.call("KV/Range", all).await
 }
@@ -69,7 +69,7 @@ async fn end_after_fragments(mut watching: Watching) -> Status {
 /// A store in which somebody overwrites the last key, compacts and sweeps after every piece of a range.
 struct Churning(Memory);
 
-impl Backend for Churning {
+impl Fake for Churning {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         let answer = self.0.execute(&request);
         if matches!(request.operation, Operation::Range(_) | Operation::HeldRange(_)) {
@@ -79,18 +79,6 @@ impl Backend for Churning {
             self.0.run(Operation::Sweep);
         }
         Box::pin(async move { answer })
-    }
-
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.0.client
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.0.secret()
     }
 }
 
@@ -329,7 +317,7 @@ async fn a_compaction_frees_its_space_although_nobody_writes() {
 /// A store in which each step of a sweep takes a tenth of a second.
 struct SlowSweeps(Memory);
 
-impl Backend for SlowSweeps {
+impl Fake for SlowSweeps {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(async move {
             if request.operation == Operation::Sweep {
@@ -337,18 +325,6 @@ impl Backend for SlowSweeps {
             }
             self.0.execute(&request)
         })
-    }
-
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.0.client
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.0.secret()
     }
 }
 

@@ -5,10 +5,7 @@ use crate::api::etcdserverpb as pb;
 use tokio_stream::StreamExt;
 use tonic::{Code, Request};
 
-pub(super) async fn hash<B: crate::Backend>(
-    gateway: &Served<B>,
-    revision: i64,
-) -> Result<pb::HashKvResponse, tonic::Status> {
+pub(super) async fn hash<B>(gateway: &Served<B>, revision: i64) -> Result<pb::HashKvResponse, tonic::Status> {
     gateway.call("Maintenance/HashKV", pb::HashKvRequest { revision }).await
 }
 
@@ -39,7 +36,7 @@ async fn every_gateway_gives_the_checksum_that_etcd_gives() {
     assert_eq!(hash(&gateway, 4).await.unwrap().compact_revision, 4);
 }
 
-pub(super) async fn stream(gateway: &Served<impl crate::Backend>, request: pb::RangeRequest) -> Vec<pb::RangeResponse> {
+pub(super) async fn stream(gateway: &Served<impl Sized>, request: pb::RangeRequest) -> Vec<pb::RangeResponse> {
     let mut client = gateway.client();
     client.ready().await.unwrap();
     let codec = tonic_prost::ProstCodec::<_, pb::RangeStreamResponse>::default();

@@ -5,14 +5,14 @@ use super::cluster::soon;
 use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
-use crate::{Answered, Backend, BackendError};
+use crate::tests::fake::Fake;
+use crate::{Answered, BackendError};
 use std::sync::{Arc, Mutex};
 use synod_etcd::{Answer, Request};
 use synod_governance::audit::{BudgetUsage, Usage};
-use synod_kernel::ClientId;
 use synod_kernel::descriptor::ClientEntry;
 
-impl<B: Backend> Served<B> {
+impl<B> Served<B> {
     pub(super) async fn get(&self, path: &str) -> (u16, String) {
         self.fetch(&format!("GET {path}"), "").await
     }
@@ -57,30 +57,16 @@ async fn a_full_store_is_unhealthy_but_ready_and_is_known_as_full_without_a_quor
 /// A store in which the gateway's key has used 1,000 bytes of this live budget.
 pub(super) struct Budgeted(pub(super) Memory, pub(super) Mutex<u64>);
 
-impl Backend for Budgeted {
+impl Fake for Budgeted {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         self.0.call(request)
     }
 
-    fn usage(&self) -> Answered<'_, Option<Usage>> {
+    fn usage(&self) -> Option<Usage> {
         let budget_bytes = *self.1.lock().unwrap();
         let live = BudgetUsage { used_bytes: 1000, budget_bytes, growth_bytes_per_day: 0, full_in_seconds: None };
         let client = ClientEntry { name: "shop".to_owned(), key: [1; 32], transport_key: [2; 32] };
-        let usage =
-            Usage { client, account: None, writes: true, is_suspended: false, live, history: live, displacer: None };
-        Box::pin(async { Some(usage) })
-    }
-
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.0.client
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.0.secret()
+        Some(Usage { client, account: None, writes: true, is_suspended: false, live, history: live, displacer: None })
     }
 }
 

@@ -124,7 +124,7 @@ async fn a_lease_that_may_not_be_renewed_does_not_harm_those_that_are_renewed_wi
         store.execute(&Operation::LeaseGrant { id: LeaseId::new(id), ttl: Seconds::new(9) }.into()).unwrap();
         write(store, key, id);
     }
-    let leases = Arc::new(Leases::new(gateway.store.clone()));
+    let leases = Arc::new(Leases::new(gateway.store.clone().into()));
     let own = leases.renew(Some(Caller::Anonymous), LeaseId::new(1)).await;
     let foreign = leases.renew(Some(Caller::Anonymous), LeaseId::new(2)).await;
     let (own, foreign) = tokio::select! {

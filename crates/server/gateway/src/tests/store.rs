@@ -1,5 +1,6 @@
 //! The store itself, without replicas.
 
+pub(super) use super::fake::CLIENT;
 use crate::BackendError;
 use bytes::Bytes;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -13,8 +14,6 @@ use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
 use synod_state::{Context, Space, StateMachine};
 use tokio::sync::{Semaphore, watch};
-
-pub(super) const CLIENT: ClientId = ClientId::new([1; 32]);
 
 /// A user that a certificate has named.
 pub(crate) fn user(name: &str) -> Caller {

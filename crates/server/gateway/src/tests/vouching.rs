@@ -6,12 +6,13 @@ use super::store::Memory;
 use super::watches::{Watching, prefix};
 use crate::api::{etcdserverpb as pb, v3electionpb, v3lockpb};
 use crate::leases::Leases;
-use crate::{Answered, Backend, BackendError};
+use crate::tests::fake::Fake;
+use crate::{Answered, BackendError};
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use synod_etcd::{Answer, LeaseId, LeaseStatus, Operation, Seconds};
+use synod_etcd::{Answer, LeaseId, Operation, Seconds};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -30,7 +31,7 @@ struct Unreliable {
     time_left: Mutex<Option<Duration>>,
 }
 
-impl Backend for Unreliable {
+impl Fake for Unreliable {
     fn call(&self, request: synod_etcd::Request) -> Answered<'_, Result<Answer, BackendError>> {
         match self.errors.lock().unwrap().pop() {
             Some(error) => Box::pin(async move { Err(error) }),
@@ -51,20 +52,8 @@ impl Backend for Unreliable {
         Box::pin(async { drop(self.is_behind.subscribe().wait_for(|is_behind| *is_behind).await) })
     }
 
-    fn time_left(&self, _: &LeaseStatus) -> Answered<'_, Option<Duration>> {
-        Box::pin(async { *self.time_left.lock().unwrap() })
-    }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> synod_kernel::ClientId {
-        super::store::CLIENT
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [1; 32]
+    fn time_left(&self) -> Option<Duration> {
+        *self.time_left.lock().unwrap()
     }
 }
 
@@ -152,7 +141,7 @@ async fn a_renewal_in_doubt_is_repeated() {
     let (store, id, ttl) = (Arc::new(Unreliable::default()), LeaseId::new(7), Seconds::new(60));
     store.call(Operation::LeaseGrant { id, ttl }.into()).await.unwrap();
     *store.errors.lock().unwrap() = vec![BackendError::Unknown, BackendError::NoQuorum];
-    let renewed = Arc::new(Leases::new(store)).renew(None, id).await;
+    let renewed = Arc::new(Leases::new(store.into())).renew(None, id).await;
     assert_eq!(soon(renewed).await.unwrap().unwrap().1, ttl);
 }
 

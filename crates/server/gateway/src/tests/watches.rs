@@ -3,7 +3,6 @@
 use super::Served;
 use super::cluster::soon;
 use super::store::CLIENT;
-use crate::Backend;
 use crate::api::etcdserverpb as pb;
 use crate::api::mvccpb::event::EventType;
 use pb::watch_request::RequestUnion;
@@ -21,13 +20,13 @@ pub(super) struct Watching {
 }
 
 impl Watching {
-    pub(super) async fn start(gateway: &Served<impl Backend>) -> Self {
+    pub(super) async fn start(gateway: &Served<impl Sized>) -> Self {
         Self::start_with(gateway, Request::new).await
     }
 
     /// The same, with something added to the request.
     pub(super) async fn start_with(
-        gateway: &Served<impl Backend>,
+        gateway: &Served<impl Sized>,
         add: impl FnOnce(ReceiverStream<pb::WatchRequest>) -> Request<ReceiverStream<pb::WatchRequest>>,
     ) -> Self {
         Self::start_on(gateway.client(), add).await

@@ -232,7 +232,7 @@ impl Feed {
                         // There are more events than fitted into the answer.
                         continue;
                     }
-                    self.reader.backend.news(seq, quiet)
+                    self.reader.backend.news.wait(seq, quiet)
                 }
                 Err(NoBatch::Compacted(_) | NoBatch::TooLarge | NoBatch::NoMemory) => {
                     // The watches notice by themselves what they have missed.

@@ -11,7 +11,6 @@ use super::batch::{Batch, Needs, Omissions, size};
 use super::wanted::Wanted;
 use crate::backend::{Backend, BackendError};
 use crate::long::{Pool, SHORT_BYTES_MAX, Share};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use synod_etcd::{Answer, Error, Event, EventsRequest, EventsResponse, KeyRights, Operation, Position, Revision};
@@ -25,7 +24,7 @@ const TIMEOUT: Duration = Duration::from_secs(7);
 
 /// Reads events with the gateway's own key.
 pub(crate) struct Reader {
-    pub(super) backend: Arc<dyn Backend>,
+    pub(super) backend: Backend,
     /// For a revision whose events take several answers. All of them are needed at once.
     long_answers: Pool,
     /// Whether the gateway's key was restricted when the store last told. That decides which read is tried first.
@@ -83,7 +82,7 @@ struct Gathered {
 }
 
 impl Reader {
-    pub(crate) fn new(backend: Arc<dyn Backend>, long_answers: Pool) -> Self {
+    pub(crate) fn new(backend: Backend, long_answers: Pool) -> Self {
         Self { backend, long_answers, is_restricted: AtomicBool::new(false), is_below_level: AtomicBool::new(false) }
     }
 
@@ -194,7 +193,7 @@ impl Reader {
     }
 
     async fn ask(&self, operation: Operation) -> Result<(Answer, Seq), NoBatch> {
-        let answer = timeout(TIMEOUT, self.backend.read(operation)).await.unwrap_or(Err(BackendError::Unknown));
+        let answer = timeout(TIMEOUT, self.backend.store.read(operation)).await.unwrap_or(Err(BackendError::Unknown));
         answer.map_err(NoBatch::Unanswered)
     }
 }

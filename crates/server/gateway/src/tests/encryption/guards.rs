@@ -2,9 +2,9 @@
 //!
 //! The clock stands still, so a gateway that has written once does not ask for the rules again.
 
-use super::{Owner, Spied, if_value, put};
+use super::{Keyed, Owner, Spied, if_value, put};
 use crate::tests::store::user;
-use crate::{Backend, BackendError, Encrypting};
+use crate::{BackendError, Store};
 use bytes::Bytes;
 use futures_util::future::join;
 use std::sync::atomic::Ordering;
@@ -16,13 +16,13 @@ use tokio::task::yield_now;
 
 const DENIED: Result<Answer, BackendError> = Ok(Answer::Refused(Error::PermissionDenied));
 
-async fn write(gateway: &Encrypting<Spied>, key: &'static str, value: impl Into<Bytes>) {
+async fn write(gateway: &Keyed<Spied>, key: &'static str, value: impl Into<Bytes>) {
     let answer = gateway.call(Operation::Put(put(key, value)).into()).await;
     assert!(matches!(answer, Ok(Answer::Put(_))), "{answer:?}");
 }
 
 /// Has another client write after so many further requests of the gateway.
-fn interrupt_after(gateway: &Encrypting<Spied>, requests: usize, write: Operation) {
+fn interrupt_after(gateway: &Keyed<Spied>, requests: usize, write: Operation) {
     let mut interruptions = vec![Some(write)];
     interruptions.resize(1 + requests, None);
     *gateway.store().interruptions.lock().unwrap() = interruptions;
@@ -32,7 +32,7 @@ fn compare(range: KeyRange, result: CompareResult, operand: &'static str) -> Com
     Compare { range, result, target: CompareTarget::Value(operand.into()) }
 }
 
-async fn holds(gateway: &Encrypting<Spied>, compare: Vec<Compare>) -> bool {
+async fn holds(gateway: &Keyed<Spied>, compare: Vec<Compare>) -> bool {
     succeeded(gateway.call(Operation::Txn(TxnRequest { compare, ..TxnRequest::default() }).into()).await)
 }
 
@@ -41,7 +41,7 @@ fn succeeded(answer: Result<Answer, BackendError>) -> bool {
     response.succeeded
 }
 
-fn transactions(gateway: &Encrypting<Spied>) -> u64 {
+fn transactions(gateway: &Keyed<Spied>) -> u64 {
     gateway.store().store.transactions.load(Ordering::Relaxed)
 }
 

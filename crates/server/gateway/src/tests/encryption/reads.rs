@@ -5,8 +5,7 @@ use crate::api::v3electionpb::{LeaderRequest, LeaderResponse};
 use crate::tests::Served;
 use crate::tests::cluster::soon;
 use crate::tests::store::CLIENT;
-use crate::{Backend, BackendError};
-use std::sync::Arc;
+use crate::{BackendError, Store};
 use synod_etcd::{
     Answer, Compare, CompareResult, CompareTarget, EventsRequest, KeyRange, Operation, Position, RangeRequest, Request,
     RequestOp, SortTarget, TxnRequest,
@@ -80,7 +79,7 @@ async fn encrypted_values_are_sorted_neither_in_a_range_without_an_end_nor_in_a_
 #[tokio::test]
 async fn an_observer_is_not_told_an_unreadable_value_as_an_empty_one() {
     let owner = Owner::declared();
-    let gateway = Served::with(Arc::new(trusting(owner.store.as_client(CLIENT)))).await;
+    let gateway = Served::with(trusting(owner.store.as_client(CLIENT)).encrypting).await;
     gateway.put("s/election/1", "first").await;
     let mut client = gateway.client();
     client.ready().await.unwrap();

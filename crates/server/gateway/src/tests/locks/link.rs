@@ -1,10 +1,9 @@
 //! The way from a gateway to the store. A request waits here until the model has it executed, and so does its answer.
 
-use crate::tests::store::CLIENT;
-use crate::{Answered, Backend, BackendError};
+use crate::tests::fake::Fake;
+use crate::{Answered, BackendError};
 use std::sync::{Arc, Mutex};
 use synod_etcd::{Answer, Request};
-use synod_kernel::{ClientId, Seq};
 use tokio::sync::{Notify, oneshot};
 
 /// A request that is under way.
@@ -26,7 +25,7 @@ pub(super) struct Link {
     pub(super) news: Notify,
 }
 
-impl Backend for Link {
+impl Fake for Link {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(async move {
             let (caller, answer) = oneshot::channel();
@@ -36,23 +35,7 @@ impl Backend for Link {
         })
     }
 
-    fn tells(&self) -> bool {
-        true
-    }
-
-    fn news(&self, _: Seq, _: u32) -> Answered<'_, ()> {
-        Box::pin(self.news.notified())
-    }
-
-    fn id(&self) -> u64 {
-        1
-    }
-
-    fn client(&self) -> ClientId {
-        CLIENT
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        [7; 32]
+    fn news(&self) -> Option<Answered<'_, ()>> {
+        Some(Box::pin(self.news.notified()))
     }
 }

@@ -24,7 +24,7 @@ struct Watched {
 impl Watched {
     async fn new() -> Self {
         let store = Arc::<Memory>::default();
-        let reader = Reader::new(store.clone(), Pool::new(0));
+        let reader = Reader::new(store.clone().into(), Pool::new(0));
         let feed = Arc::new(Feed::new(Arc::new(reader), Arc::default()));
         let watch = feed.register(wanted()).unwrap();
         let watched = Self { store, feed, watch, inbox: Arc::default() };

@@ -3,32 +3,21 @@
 
 use super::*;
 use crate::Answered;
+use crate::tests::fake::Fake;
 use crate::tests::store::Memory;
+use std::sync::Arc;
 use synod_etcd::{DeleteRangeRequest, KeyRange, PutRequest, Request};
-use synod_kernel::ClientId;
 
 /// A store in which the gateway's key may read `a` and `b` after its first request.
 struct Widening(Memory);
 
-impl Backend for Widening {
+impl Fake for Widening {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
         Box::pin(async move {
             let answer = self.0.call(request).await;
             self.0.restrict(&["a", "b"]);
             answer
         })
-    }
-
-    fn id(&self) -> u64 {
-        self.0.id()
-    }
-
-    fn client(&self) -> ClientId {
-        self.0.client()
-    }
-
-    fn secret(&self) -> [u8; 32] {
-        self.0.secret()
     }
 }
 
@@ -45,7 +34,7 @@ async fn a_revision_is_read_anew_if_the_rights_of_the_gateway_change_between_its
     let revision = store.call(Operation::DeleteRange(deletion).into()).await.unwrap().revision().unwrap();
     store.restrict(&["b"]);
 
-    let reader = Reader::new(Arc::new(Widening(store)), Pool::new(1 << 30));
+    let reader = Reader::new(Arc::new(Widening(store)).into(), Pool::new(1 << 30));
     let wanted = Wanted { prev_kv: true, ..Wanted::all(range) };
     let fetched = reader.fetch(revision, wanted, Reach::Retained, || None).await.unwrap();
     assert_eq!(Vec::from_iter(fetched.batch.keys().cloned()), keys);

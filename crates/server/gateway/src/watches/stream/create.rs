@@ -89,7 +89,7 @@ impl Watches {
             // No key has changed at the revision of an empty store.
             start if start.get() == 1 && start == present => start.next(),
             // The store would refuse this revision, although it is the current one until the first write.
-            start if Some(start) == self.gateway.backend.restored_at() => start.next(),
+            start if Some(start) == self.gateway.backend.administration.restored_at() => start.next(),
             start => start,
         };
         let watch = Watch {
