@@ -9,27 +9,50 @@ mod worker;
 
 use super::handle::{Client, ClientError};
 use bytes::Bytes;
-use packer::{Packer, Waiting};
+use packer::{Inlet, Packer};
 use std::sync::Arc;
 use synod_client_logic::{Outcome, SubmitError};
 use synod_kernel::request::{MAX_REQUEST_BYTES, RequestError};
-use tokio::sync::{Semaphore, mpsc, oneshot};
 use worker::Worker;
-
-/// Operations that wait to be sent, at most. Further callers wait.
-const QUEUE_OPERATIONS: usize = 4096;
-/// Bytes of operations that wait to be sent, at most. Further callers wait.
-const QUEUE_BYTES: usize = 2 * MAX_REQUEST_BYTES;
 
 /// Combines operations of many tasks into signed requests. Clones share the requests.
 ///
-/// At most 4096 operations wait, beside those of the next request, with at most twice the bytes of the largest request;
-/// further callers wait until the queue has space. Operations that were taken in are still sent after the last handle
-/// is dropped.
-#[derive(Clone, Debug)]
-pub struct Bundler {
-    queue: mpsc::Sender<Waiting>,
-    capacity: Arc<Semaphore>,
+/// At most 4096 operations wait, with at most twice the bytes of the largest request; further callers wait until the
+/// queue has space. Operations that were taken in are still sent after the last handle is dropped.
+#[derive(Clone)]
+pub struct Bundler<C: Carrier = Client> {
+    inlet: Arc<Inlet<C>>,
+}
+
+/// Sends a bundle of operations as one request. This is the place for whatever can be done once for all of them.
+pub trait Carrier: Clone + Send + Sync + 'static {
+    /// The bytes of an operation, with whatever else the carrier has to know of it.
+    type Operation: AsRef<[u8]> + Send + Sync;
+    /// What the caller of one operation is told.
+    type Outcome: Send;
+
+    /// Returns an outcome for each operation, in their order. An error says that nothing was sent.
+    fn carry(
+        &self,
+        operations: &[Self::Operation],
+    ) -> impl Future<Output = Result<Vec<Self::Outcome>, ClientError>> + Send;
+
+    /// Whether the replicas are known to be near.
+    fn is_near(&self) -> bool;
+}
+
+impl Carrier for Client {
+    type Operation = Bytes;
+    type Outcome = OperationOutcome;
+
+    async fn carry(&self, operations: &[Bytes]) -> Result<Vec<OperationOutcome>, ClientError> {
+        let outcome = self.call(operations.to_vec()).await?;
+        Ok(OperationOutcome::of_all(outcome, operations.len()))
+    }
+
+    fn is_near(&self) -> bool {
+        Client::is_near(self)
+    }
 }
 
 /// The outcome of one operation: the outcome of its request, and its position in it.
@@ -42,22 +65,24 @@ pub struct OperationOutcome {
 impl Bundler {
     /// A number of requests in flight that suits most loads: one is being ordered while the next one is on its way.
     pub const USUAL_REQUESTS: usize = 2;
+}
 
-    /// Starts to combine operations for `client` on the current tokio runtime, with at most `requests_max` requests in
+impl<C: Carrier> Bundler<C> {
+    /// Starts to combine operations for `carrier` on the current tokio runtime, with at most `requests_max` requests in
     /// flight, and at least 1. More requests shorten the time that an operation waits, but make requests smaller, and
     /// each request costs a signature, its verification and its replies.
     ///
     /// # Panics
     /// Outside a tokio runtime.
-    pub fn new(client: Client, requests_max: usize) -> Self {
+    pub fn new(carrier: C, requests_max: usize) -> Self {
         let (bundler, packer) = Self::open();
-        tokio::spawn(Worker::new(client, requests_max, packer).run());
+        tokio::spawn(Worker::new(carrier, requests_max, packer).run());
         bundler
     }
 
-    fn open() -> (Self, Packer) {
-        let (queue, waiting) = mpsc::channel(QUEUE_OPERATIONS);
-        (Self { queue, capacity: Arc::new(Semaphore::new(QUEUE_BYTES)) }, Packer::new(waiting))
+    fn open() -> (Self, Packer<C>) {
+        let (inlet, packer) = Packer::open();
+        (Self { inlet: Arc::new(inlet) }, packer)
     }
 
     /// Has one operation ordered and executed, and waits for its outcome.
@@ -73,20 +98,29 @@ impl Bundler {
     /// # Errors
     /// [`ClientError`], if the operation cannot be part of any request, or if the client has no capacity and no request
     /// of this bundler is in flight that could free some. In these cases nothing was sent.
-    pub async fn call(&self, operation: Bytes) -> Result<OperationOutcome, ClientError> {
-        if operation.len() > MAX_REQUEST_BYTES {
-            return Err(ClientError::Submit(SubmitError::Request(RequestError::TooLarge(operation.len()))));
+    pub async fn call(&self, operation: C::Operation) -> Result<C::Outcome, ClientError> {
+        let bytes = operation.as_ref().len();
+        if bytes > MAX_REQUEST_BYTES {
+            return Err(ClientError::Submit(SubmitError::Request(RequestError::TooLarge(bytes))));
         }
-        let bytes = u32::try_from(operation.len()).expect("the bytes of a request fit 32 bits");
-        let permit = self.capacity.clone().acquire_many_owned(bytes).await.expect("nobody closes it");
-        let (answer, answered) = oneshot::channel();
-        let waiting = Waiting { operation, answer, permit };
-        self.queue.send(waiting).await.map_err(|_| ClientError::Ended)?;
+        let answered = self.inlet.add(operation).await?;
         answered.await.unwrap_or(Err(ClientError::Ended))
     }
 }
 
+impl<C: Carrier> std::fmt::Debug for Bundler<C> {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter.debug_struct("Bundler").finish_non_exhaustive()
+    }
+}
+
 impl OperationOutcome {
+    /// The outcomes of the operations of a request that has so many.
+    fn of_all(request: Outcome, count: usize) -> Vec<Self> {
+        let request = Arc::new(request);
+        (0..count).map(|index| Self { request: request.clone(), index }).collect()
+    }
+
     /// The outcome of the whole request. A certificate in it covers the results of all its operations.
     pub fn request(&self) -> &Outcome {
         &self.request

@@ -32,7 +32,7 @@ mod suspension;
 mod worker;
 mod wrong_answers;
 
-pub use bundler::{Bundler, OperationOutcome};
+pub use bundler::{Bundler, Carrier, OperationOutcome};
 pub use connections::Dials;
 pub use handle::{Client, ClientError, CompletedCall, StatusError};
 pub use options::ClientOptions;

@@ -2,12 +2,11 @@
 //! cluster that the test controls, then with real replicas.
 #![allow(clippy::unwrap_used)]
 
-use super::worker::Caller;
+use super::packer::{QUEUE_BYTES, QUEUE_OPERATIONS};
 use super::*;
 use crate::ClientOptions;
 use crate::fixture::{Site, soon};
 use std::collections::BTreeSet;
-use std::future::Future;
 use synod_folders::ClientFolder;
 use synod_kernel::reply::AnswerCertificate;
 use synod_kernel::request::MAX_OPERATIONS;
@@ -17,6 +16,7 @@ use synod_kernel::{
 };
 use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, yield_now};
 
 type Answered = Result<OperationOutcome, ClientError>;
@@ -60,11 +60,14 @@ fn certificate() -> AnswerCertificate {
 #[derive(Clone)]
 struct Scripted(mpsc::UnboundedSender<Asked>);
 
-impl Caller for Scripted {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send {
+impl Carrier for Scripted {
+    type Operation = Bytes;
+    type Outcome = OperationOutcome;
+
+    async fn carry(&self, operations: &[Bytes]) -> Result<Vec<OperationOutcome>, ClientError> {
         let (answer, answered) = oneshot::channel();
-        self.0.send(Asked { operations, answer }).unwrap();
-        async { answered.await.unwrap() }
+        self.0.send(Asked { operations: operations.to_vec(), answer }).unwrap();
+        Ok(OperationOutcome::of_all(answered.await.unwrap()?, operations.len()))
     }
 
     fn is_near(&self) -> bool {
@@ -73,7 +76,7 @@ impl Caller for Scripted {
 }
 
 /// A bundler, and the requests that it sends.
-fn scripted(requests_max: usize) -> (Bundler, mpsc::UnboundedReceiver<Asked>) {
+fn scripted(requests_max: usize) -> (Bundler<Scripted>, mpsc::UnboundedReceiver<Asked>) {
     let (bundler, packer) = Bundler::open();
     let (asked, requests) = mpsc::unbounded_channel();
     tokio::spawn(Worker::new(Scripted(asked), requests_max, packer).run());
@@ -81,7 +84,10 @@ fn scripted(requests_max: usize) -> (Bundler, mpsc::UnboundedReceiver<Asked>) {
 }
 
 /// A task that waits for the outcome of one operation.
-fn ask(bundler: &Bundler, operation: impl Into<Bytes>) -> JoinHandle<Answered> {
+fn ask<C>(bundler: &Bundler<C>, operation: impl Into<Bytes>) -> JoinHandle<Answered>
+where
+    C: Carrier<Operation = Bytes, Outcome = OperationOutcome>,
+{
     let (bundler, operation) = (bundler.clone(), operation.into());
     tokio::spawn(async move { bundler.call(operation).await })
 }
@@ -183,7 +189,7 @@ async fn who_stops_waiting_takes_back_what_has_not_left() {
     assert_eq!(next.names(), ["stays"]);
     next.commit();
     assert_eq!(stays.await.unwrap().unwrap().result().unwrap(), "<stays>");
-    assert_eq!(bundler.capacity.available_permits(), QUEUE_BYTES, "all permits were given back");
+    assert_eq!(bundler.inlet.room(), QUEUE_BYTES, "all permits were given back");
 }
 
 #[tokio::test]
@@ -257,8 +263,8 @@ async fn what_waits_is_bounded_and_what_cannot_be_sent_is_refused() {
     let large = || vec![b'x'; MAX_REQUEST_BYTES];
     let tasks: Vec<_> = (0..3).map(|_| ask(&bundler, large())).collect();
     let_tasks_run().await;
-    assert_eq!(bundler.capacity.available_permits(), 0);
-    assert_eq!(bundler.queue.capacity(), QUEUE_OPERATIONS - 2, "the third waits for capacity");
+    assert_eq!(bundler.inlet.room(), 0);
+    assert_eq!(packer.waiting(), 2, "the third waits for capacity");
     let (asked, mut requests) = mpsc::unbounded_channel();
     tokio::spawn(Worker::new(Scripted(asked), 0, packer).run());
     for _ in 0..3 {
@@ -272,6 +278,24 @@ async fn what_waits_is_bounded_and_what_cannot_be_sent_is_refused() {
     let too_large = bundler.call(Bytes::from(vec![0; MAX_REQUEST_BYTES + 1])).await.unwrap_err();
     assert_eq!(too_large, ClientError::Submit(SubmitError::Request(RequestError::TooLarge(MAX_REQUEST_BYTES + 1))));
     assert!(requests.try_recv().is_err());
+}
+
+#[tokio::test]
+async fn small_operations_are_bounded_by_their_number_and_hear_when_the_packer_ends() {
+    let (bundler, packer) = Bundler::<Scripted>::open();
+    let tasks: Vec<_> = (0..=QUEUE_OPERATIONS).map(|_| ask(&bundler, "small")).collect();
+    soon(async {
+        while packer.waiting() < QUEUE_OPERATIONS {
+            yield_now().await;
+        }
+    })
+    .await;
+    let_tasks_run().await;
+    assert_eq!(packer.waiting(), QUEUE_OPERATIONS);
+    drop(packer);
+    for task in tasks {
+        assert_eq!(soon(task).await.unwrap(), Err(ClientError::Ended));
+    }
 }
 
 #[tokio::test]

@@ -1,12 +1,11 @@
 //! The task that sends requests and delivers their outcomes.
 
+use super::Carrier;
 use super::packer::{Bundle, Packer};
 use super::rhythm::Rhythm;
-use crate::handle::{Client, ClientError};
-use bytes::Bytes;
-use std::future::Future;
+use crate::handle::ClientError;
 use std::time::Duration;
-use synod_client_logic::{Outcome, SubmitError};
+use synod_client_logic::SubmitError;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
@@ -14,40 +13,25 @@ use tokio::time::{Instant, sleep_until};
 /// at once could have any number of requests sent.
 const IN_FLIGHT_MIN: Duration = Duration::from_millis(500);
 
-/// Sends operations as one request; tests replace it.
-pub(super) trait Caller: Clone + Send + 'static {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send;
-
-    /// Whether the replicas are known to be near.
-    fn is_near(&self) -> bool;
-}
-
-impl Caller for Client {
-    fn call(&self, operations: Vec<Bytes>) -> impl Future<Output = Result<Outcome, ClientError>> + Send {
-        Client::call(self, operations)
-    }
-
-    fn is_near(&self) -> bool {
-        Client::is_near(self)
-    }
-}
+/// The outcomes of the operations of a request, or why it was not sent.
+type Carried<C> = Result<Vec<<C as Carrier>::Outcome>, ClientError>;
 
 /// Sends the requests, and waits for their outcomes.
-pub(super) struct Worker<C> {
-    caller: C,
+pub(super) struct Worker<C: Carrier> {
+    carrier: C,
     requests_max: usize,
-    packer: Packer,
+    packer: Packer<C>,
     rhythm: Rhythm,
     /// Each with its outcome and when it left.
-    in_flight: JoinSet<(Bundle, Result<Outcome, ClientError>, Instant)>,
+    in_flight: JoinSet<(Bundle<C>, Carried<C>, Instant)>,
     /// Requests for which the client had no capacity, in order.
-    held: Vec<Bundle>,
+    held: Vec<Bundle<C>>,
 }
 
-impl<C: Caller> Worker<C> {
-    pub(super) fn new(caller: C, requests_max: usize, packer: Packer) -> Self {
+impl<C: Carrier> Worker<C> {
+    pub(super) fn new(carrier: C, requests_max: usize, packer: Packer<C>) -> Self {
         let rhythm = Rhythm::new(Instant::now());
-        Self { caller, requests_max: requests_max.max(1), packer, rhythm, in_flight: JoinSet::new(), held: Vec::new() }
+        Self { carrier, requests_max: requests_max.max(1), packer, rhythm, in_flight: JoinSet::new(), held: Vec::new() }
     }
 
     /// Runs until every handle is dropped and every request has its outcome.
@@ -72,32 +56,32 @@ impl<C: Caller> Worker<C> {
         }
     }
 
-    fn send(&mut self, mut bundle: Bundle) {
-        let caller = self.caller.clone();
+    fn send(&mut self, mut bundle: Bundle<C>) {
+        let carrier = self.carrier.clone();
         let begun = Instant::now();
         self.rhythm.leaves(begun);
-        self.rhythm.is_near = caller.is_near();
+        self.rhythm.is_near = carrier.is_near();
         self.in_flight.spawn(async move {
-            let call = caller.call(bundle.operations.clone());
             let abandoned = async {
-                bundle.abandoned().await;
+                bundle.callers.leave().await;
                 sleep_until(begun + IN_FLIGHT_MIN).await;
             };
             let result = tokio::select! {
-                result = call => result,
-                () = abandoned => Ok(Outcome::Unknown),
+                result = carrier.carry(&bundle.operations) => result,
+                // Nobody is left to be told.
+                () = abandoned => Ok(Vec::new()),
             };
             (bundle, result, begun)
         });
     }
 
-    fn on_result(&mut self, bundle: Bundle, result: Result<Outcome, ClientError>) {
+    fn on_result(&mut self, bundle: Bundle<C>, result: Carried<C>) {
         if matches!(result, Err(ClientError::Submit(SubmitError::Busy { .. }))) && !self.in_flight.is_empty() {
             // The session's window is full until a request has its outcome, perhaps one of ours.
             self.held.push(bundle);
             return;
         }
-        bundle.complete(result);
+        bundle.callers.tell(result);
         for held in std::mem::take(&mut self.held) {
             self.send(held);
         }
