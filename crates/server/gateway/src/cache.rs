@@ -92,11 +92,16 @@ impl Cache {
     }
 
     /// Has a request executed, or answers it as the replicas would.
-    pub(crate) async fn call(&self, request: Request) -> Result<Answer, BackendError> {
-        let read = match read_of_present(&request) {
-            Some(read) if self.is_on => read,
-            Some(_) | None => return self.source.ask(request).await,
-        };
+    pub(crate) fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
+        if self.is_on && read_of_present(&request).is_some() {
+            Box::pin(self.read(request))
+        } else {
+            self.source.ask(request)
+        }
+    }
+
+    async fn read(&self, request: Request) -> Result<Answer, BackendError> {
+        let read = read_of_present(&request).expect("the caller has checked that");
         let number = self.reads.inc() + 1;
         let under_way = UnderWay::begin(&self.under_way);
         // A round for one key alone costs as much as its read, and adds the way to another task.

@@ -1,6 +1,7 @@
 //! The replicated store, asked by a client that believes no single replica.
 
 mod backend;
+mod bundles;
 mod era;
 mod executor;
 mod history;
@@ -42,6 +43,9 @@ const ROUND: Duration = Duration::from_secs(1);
 const PROBES_APART: Duration = Duration::from_secs(1);
 /// How long the replicas have to refuse the connections of a key whose request they have refused.
 const REFUSAL_MAX: Duration = REDIAL_MAX.saturating_mul(2);
+
+/// What has become of one operation.
+type Verdict = Result<Answer, BackendError>;
 
 /// A cluster of replicas that runs the store of [`synod_etcd`]. It accepts an answer that f+1 of them give, unless it
 /// is from before an earlier one. It follows the cluster from epoch to epoch.
@@ -118,12 +122,6 @@ impl Cluster {
     pub fn with_cache(mut self, bytes: usize) -> Self {
         self.cache = Cache::new(self.executor.clone(), bytes);
         self
-    }
-
-    /// Has a request ordered, although it could be answered without that.
-    #[cfg(test)]
-    pub(crate) async fn order(&self, request: &Request, operation: Bytes) -> Result<Answer, BackendError> {
-        self.executor.order(request, operation).await
     }
 
     /// The same, but it asks for events so often if no replica tells of any.
@@ -222,15 +220,6 @@ impl Replicas {
         if self.client.is_shut_out() { Err(BackendError::ShutOut) } else { Ok(()) }
     }
 
-    /// Fails if a request has no results because the gateway's key is refused.
-    async fn check_revocation(&self, outcome: &Outcome) -> Result<(), BackendError> {
-        // A revoked client has no sessions. Only refused connections tell that from a session that was evicted.
-        if matches!(outcome, Outcome::Rejected(Refusal::SessionEvicted { .. })) {
-            let _ = timeout(REFUSAL_MAX, self.standing.gets_shut_out()).await;
-        }
-        if matches!(outcome, Outcome::Committed { .. }) { Ok(()) } else { self.check_admission() }
-    }
-
     /// The answer to an operation that changes nothing, and the first batch that may not be in it.
     async fn read(&self, operation: Operation) -> Result<(Answer, Seq), BackendError> {
         self.check_admission()?;
@@ -247,7 +236,7 @@ impl Replicas {
         let found = self.client.query(operation).await?;
         let answer = Answer::parse(&found.result).map_err(|_| BackendError::NotUnderstood);
         Some(answer.and_then(|answer| {
-            self.history.read(before, found.seq, &answer)?;
+            self.history.read(before, found.seq, [&answer])?;
             Ok((answer, found.seq.next()))
         }))
     }
@@ -256,21 +245,37 @@ impl Replicas {
     async fn order(&self, operation: Bytes) -> Result<(Answer, Seq), BackendError> {
         let before = self.history.begin()?;
         let outcome = self.client.read(vec![operation]).await.map_err(not_sent)?;
-        self.check_revocation(&outcome).await?;
-        self.accept(before, &outcome, 0)
+        let answer = self.accept(before, &outcome, 1).await.pop().expect("each operation has a verdict")?;
+        let seq = if let Outcome::Committed { seq, .. } = outcome { seq } else { Seq::default() };
+        Ok((answer, seq))
     }
 
-    /// The answer to one operation of a request, and the batch in which it was executed.
-    fn accept(&self, before: Proved, outcome: &Outcome, index: usize) -> Result<(Answer, Seq), BackendError> {
+    /// The verdicts on the first `count` operations of a request.
+    async fn accept(&self, before: Proved, outcome: &Outcome, count: usize) -> Vec<Verdict> {
+        let Outcome::Committed { seq, results, .. } = outcome else {
+            return vec![self.without_results(outcome).await; count];
+        };
+        self.presence.has_ordered();
+        let answer = |index| Answer::parse(results.get(index)?).ok();
+        let verdicts: Vec<Verdict> = (0..count).map(|index| answer(index).ok_or(BackendError::NotUnderstood)).collect();
+        match self.history.executed(before, *seq, verdicts.iter().flatten()) {
+            Ok(()) => verdicts,
+            Err(error) => vec![Err(error); count],
+        }
+    }
+
+    /// The verdict on all operations of a request that has no results.
+    async fn without_results(&self, outcome: &Outcome) -> Verdict {
+        // A revoked client has no sessions. Only refused connections tell that from a session that was evicted.
+        if matches!(outcome, Outcome::Rejected(Refusal::SessionEvicted { .. })) {
+            let _ = timeout(REFUSAL_MAX, self.standing.gets_shut_out()).await;
+        }
+        self.check_admission()?;
         if *outcome == Outcome::Unavailable && self.client.is_suspended() {
             // The request was not sent, so it is in no batch. This is what the store would have answered.
-            return Ok((Answer::Refused(Error::PermissionDenied), Seq::default()));
+            return Ok(Answer::Refused(Error::PermissionDenied));
         }
-        let Outcome::Committed { seq, results, .. } = outcome else { return Err(lost(outcome)) };
-        self.presence.has_ordered();
-        let answer =
-            results.get(index).and_then(|result| Answer::parse(result).ok()).ok_or(BackendError::NotUnderstood)?;
-        self.history.executed(before, *seq, &answer).map(|()| (answer, *seq))
+        Err(lost(outcome))
     }
 
     /// Reads until it is known whether the cluster has fallen behind.

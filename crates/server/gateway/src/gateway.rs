@@ -28,7 +28,7 @@ use synod_kernel::Encode;
 use synod_kernel::request::MAX_REQUEST_BYTES;
 use synod_net::http::Stopping;
 use tokio::sync::{Notify, Semaphore, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tonic::Status;
 
 /// How often it is checked whether there is a quorum, while an operation takes long.
@@ -173,22 +173,23 @@ impl Gateway {
         if !is_read_only {
             self.check_size(&operation)?;
             proposal = (!matches!(operation, Operation::Gateways(_))).then(|| self.metrics.propose());
-            self.quorum_is_there().await?;
+            if !self.backend.health.has_quorum() {
+                self.quorum_returns().await?;
+            }
         }
         let limited = Limited::of(&operation);
         let time_limit = limits::timeout_of(&operation);
         let request = Request { caller: self.caller.clone(), operation };
         let answer = tokio::select! {
-            answer = timeout(time_limit, self.backend.store.call(request)) => answer,
-            why = self.quorum_is_lost() => {
-                return Err(why.unwrap_or_else(if is_read_only { no_leader } else { cut_off }));
-            }
+            biased;
+            answer = self.backend.store.call(request) => answer,
+            why = self.gives_up(time_limit, is_read_only) => return Err(why),
         };
-        if let (Some(proposal), Ok(Ok(_))) = (proposal, &answer) {
+        if let (Some(proposal), Ok(_)) = (proposal, &answer) {
             proposal.executed();
         }
         match answer {
-            Ok(Ok(Answer::Refused(error))) => {
+            Ok(Answer::Refused(error)) => {
                 match (error, need) {
                     (Error::NoSpace | Error::Corrupt, _) => self.last_condition.doubt(),
                     (Error::PermissionDenied, Some(need)) => self.denials.note(need),
@@ -196,9 +197,8 @@ impl Gateway {
                 }
                 Err(limited.refused(error))
             }
-            Ok(Ok(answer)) => Ok(answer),
-            Ok(Err(error)) => Err(unanswered(error)),
-            Err(_) => Err(timed_out()),
+            Ok(answer) => Ok(answer),
+            Err(error) => Err(unanswered(error)),
         }
     }
 
@@ -229,7 +229,7 @@ impl Gateway {
     }
 
     /// Waits for a quorum, for a while.
-    async fn quorum_is_there(&self) -> Result<(), Status> {
+    async fn quorum_returns(&self) -> Result<(), Status> {
         for _ in 0..QUORUM_MISSES {
             if self.backend.health.has_quorum() || self.backend.health.is_behind() || self.backend.health.is_shut_out()
             {
@@ -248,20 +248,28 @@ impl Gateway {
         }
     }
 
-    /// Returns once there has been no quorum for a while, or with an error once the gateway's key is refused.
-    async fn quorum_is_lost(&self) -> Option<Status> {
+    /// Returns why an operation is given up: its time is over, there has been no quorum for a while, or the gateway's
+    /// key is refused. One timer serves all three.
+    async fn gives_up(&self, time_limit: Duration, is_read_only: bool) -> Status {
+        let health = &self.backend.health;
+        let mut now = Instant::now();
+        let deadline = now + time_limit;
         let mut misses = 0;
-        while misses < QUORUM_MISSES {
-            sleep(QUORUM_CHECK).await;
-            if self.backend.health.is_shut_out() {
-                return Some(shut_out());
+        while now < deadline {
+            sleep_until(deadline.min(now + QUORUM_CHECK)).await;
+            if health.is_shut_out() {
+                return shut_out();
             }
-            misses = if self.backend.health.has_quorum() { 0 } else { misses + 1 };
+            misses = if health.has_quorum() { 0 } else { misses + 1 };
+            if misses == QUORUM_MISSES {
+                return if is_read_only { no_leader() } else { cut_off() };
+            }
+            now = Instant::now();
         }
-        None
+        timed_out()
     }
 
-    /// The same for an operation that may have changed keys, so that watches ask for events at once.
+    /// Has an operation executed that may change keys, so that watches ask for events at once.
     pub(crate) async fn change(&self, operation: Operation) -> Result<Answer, Status> {
         let answer = self.call(operation).await;
         if !self.backend.news.tells() {

@@ -34,7 +34,7 @@ impl From<Arc<Cluster>> for Backend {
 
 impl Store for Cluster {
     fn call(&self, request: Request) -> Answered<'_, Result<Answer, BackendError>> {
-        Box::pin(self.cache.call(request))
+        self.cache.call(request)
     }
 
     fn call_stale(&self, request: Request) -> Answered<'_, Option<Answer>> {

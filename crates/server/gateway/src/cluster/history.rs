@@ -62,19 +62,36 @@ impl History {
         if proved.is_behind() { Err(FallenBehind { proved, file: self.file.path().to_owned() }) } else { Ok(()) }
     }
 
-    /// Takes the answer to an operation that was ordered at `seq`. `before` is from [`History::begin`].
-    pub(super) fn executed(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), BackendError> {
-        if before.admits_execution(seq) { self.read(before, seq, answer) } else { self.fall_behind() }
+    /// Takes the answers to a request that was ordered at `seq`. `before` is from [`History::begin`].
+    pub(super) fn executed<'a>(
+        &self,
+        before: Proved,
+        seq: Seq,
+        answers: impl IntoIterator<Item = &'a Answer>,
+    ) -> Result<(), BackendError> {
+        if before.admits_execution(seq) { self.read(before, seq, answers) } else { self.fall_behind() }
     }
 
-    /// Takes an answer that was read from a state which includes the batch at `seq`.
-    pub(super) fn read(&self, before: Proved, seq: Seq, answer: &Answer) -> Result<(), BackendError> {
-        // An answer without a revision, such as a refusal, can only be judged by its batch.
-        let revision = answer.revision().map_or(before.revision(), |revision| revision.get().unsigned_abs());
-        if seq < before.seq() || revision < before.revision() {
+    /// Takes answers that were read from a state which includes the batch at `seq`.
+    pub(super) fn read<'a>(
+        &self,
+        before: Proved,
+        seq: Seq,
+        answers: impl IntoIterator<Item = &'a Answer>,
+    ) -> Result<(), BackendError> {
+        if seq < before.seq() {
             return self.fall_behind();
         }
-        if self.add(Proved::new(seq, revision)) {
+        let mut newest = before.revision();
+        // An answer without a revision, such as a refusal, can only be judged by its batch.
+        for revision in answers.into_iter().filter_map(Answer::revision) {
+            let revision = revision.get().unsigned_abs();
+            if revision < before.revision() {
+                return self.fall_behind();
+            }
+            newest = newest.max(revision);
+        }
+        if self.add(Proved::new(seq, newest)) {
             self.is_unsaved.store(true, Ordering::Relaxed);
         }
         self.begin().map(drop)

@@ -112,10 +112,10 @@ impl Presence {
         *self.are_disks_full.borrow()
     }
 
-    /// Waits until that becomes true the next time.
+    /// Waits until that is true.
     pub(super) async fn disks_fill(&self) {
-        let mut are_full = self.are_disks_full.subscribe();
-        while are_full.changed().await.is_ok() && !*are_full.borrow_and_update() {}
+        // Fails only if the sender is gone, and `self` holds it.
+        let _ = self.are_disks_full.subscribe().wait_for(|are_full| *are_full).await;
     }
 
     /// Hears of full disks under numbers that no replica has, so that no later status takes that back.

@@ -243,25 +243,41 @@ async fn a_write_that_waits_when_the_disks_fill_ends_in_doubt_and_a_renewal_and_
     site.replicas.drain(..).for_each(stop);
     let put = synod_etcd::PutRequest { key: "a".into(), ..synod_etcd::PutRequest::default() };
     let [put, renewal] = [Operation::Put(put), Operation::LeaseRenew { ids: Vec::new() }];
+    let fill_later = async {
+        // By then the put has left the queue.
+        for _ in 0..64 {
+            tokio::task::yield_now().await;
+        }
+        cluster.fill_disks();
+    };
     tokio::select! {
         biased;
         renewed = cluster.call(renewal.into()) => panic!("{renewed:?}"),
         swept = cluster.call(Operation::Sweep.into()) => panic!("{swept:?}"),
-        (put, ()) = async { tokio::join!(biased; cluster.call(put.into()), async { cluster.fill_disks() }) } => {
+        (put, ()) = async { tokio::join!(biased; cluster.call(put.into()), fill_later) } => {
             assert_eq!(put, Err(BackendError::Unknown));
         }
     }
 }
 
 #[tokio::test]
-async fn a_write_is_not_sent_again_once_the_disks_are_full() {
+async fn a_put_that_has_not_left_when_the_disks_fill_is_refused_and_the_rest_of_its_bundle_is_executed() {
+    use synod_etcd::{Answer, DeleteRangeRequest, Error, KeyRange, PutRequest};
     let site = Site::start();
     let cluster = site.connect().await;
-    let put = synod_etcd::PutRequest { key: "a".into(), ..synod_etcd::PutRequest::default() };
-    let request = synod_etcd::Request::from(Operation::Put(put));
-    cluster.fill_disks();
-    let answer = soon(cluster.order(&request, synod_kernel::Encode::to_bytes(&request).into())).await;
-    assert_eq!(answer, Ok(synod_etcd::Answer::Refused(synod_etcd::Error::NoSpace)));
+    let put = |key: &'static str| Operation::Put(PutRequest { key: key.into(), ..PutRequest::default() }).into();
+    let delete = |key| Operation::DeleteRange(DeleteRangeRequest { range: KeyRange::one(key), prev_kv: false }).into();
+    soon(cluster.call(put("old"))).await.unwrap();
+
+    let calls = [put("new"), delete("old"), put("new"), delete("new")].map(|request| cluster.call(request));
+    let both = async { tokio::join!(biased; futures_util::future::join_all(calls), async { cluster.fill_disks() }) };
+    let deleted = |answer| match answer {
+        Ok(Answer::DeleteRange(response)) => Ok(response.deleted),
+        Ok(Answer::Refused(error)) => Err(error),
+        other => panic!("{other:?}"),
+    };
+    let outcomes: Vec<_> = soon(both).await.0.into_iter().map(deleted).collect();
+    assert_eq!(outcomes, [Err(Error::NoSpace), Ok(1), Err(Error::NoSpace), Ok(0)]);
     site.replicas.into_iter().for_each(stop);
 }
 

@@ -3,7 +3,7 @@
 
 use super::*;
 use std::cell::{Cell, RefCell};
-use synod_etcd::Error;
+use synod_etcd::{Answer, Error};
 use tokio::time::sleep;
 
 /// Any answer that is final.
@@ -25,10 +25,17 @@ async fn postponed_operations_get_through_a_steady_load_and_take_turns_with_it()
         executed.borrow_mut().push(name);
         Ok(DONE)
     };
-    let large = async || assert_eq!(precedence.until_executed(|| attempt('L', 1300)).await.unwrap(), DONE);
+    let ordinary = async |name, milliseconds| {
+        let _shared = precedence.share().await;
+        attempt(name, milliseconds).await
+    };
+    let large = async || {
+        let verdict = precedence.until_executed(|| ordinary('L', 1300), || attempt('L', 1300)).await;
+        assert_eq!(verdict, Ok(DONE));
+    };
     let small_ones = async {
         for _ in 0..6 {
-            precedence.until_executed(|| attempt('s', 2000)).await.unwrap();
+            ordinary('s', 2000).await.unwrap();
         }
     };
     tokio::join!(large(), large(), small_ones);
