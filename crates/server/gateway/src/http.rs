@@ -8,12 +8,13 @@ mod json;
 mod pages;
 mod websocket;
 
+use crate::calls::Callers;
 use crate::gateway::Gateway;
-use crate::memory::{self, Account};
+use crate::memory::{Account, Charge, PaidBody};
 use crate::tls::Refusal;
 use crate::{Answered, ListenUrl, calls};
 use authority::{Authorities, PREFACE};
-use futures_util::TryFutureExt;
+use futures_util::{FutureExt, TryFutureExt};
 use gathering::Gathering;
 use hyper::body::Incoming;
 use hyper::header::CONTENT_TYPE;
@@ -83,8 +84,7 @@ struct Opened {
 /// A connection that is ready for requests.
 struct Conversation {
     entrance: Entrance,
-    /// Whose requests these are, if their headers name nobody else.
-    user: Option<Caller>,
+    callers: Arc<Callers>,
     /// The call that takes the connection over from HTTP/1. It runs in the connection's task, and so counts as that.
     websocket: Mutex<Option<Answered<'static, ()>>>,
     inlets: Inlets,
@@ -116,8 +116,9 @@ async fn answer_requests(socket: Box<dyn Connection>, entrance: Entrance) {
         Err(Some(refusal)) => return entrance.gateway.refusals.tell(&entrance.peer, &refusal),
         Err(None) => return,
     };
+    let callers = Arc::new(Callers::new(&entrance.gateway, user, entrance.url.clone()));
     let conversation =
-        Arc::new(Conversation { entrance, user, websocket: Mutex::default(), inlets: Inlets::default() });
+        Arc::new(Conversation { entrance, callers, websocket: Mutex::default(), inlets: Inlets::default() });
     let Entrance { gateway, peer, .. } = &conversation.entrance;
     let revoked = async {
         let Some(tls) = &gateway.options.tls else { return pending().await };
@@ -207,49 +208,57 @@ impl Conversation {
     }
 
     /// Answers a request if there is memory for it, which it holds until the end of the answer.
-    fn answer(&self, request: Request<Incoming>) -> Answered<'static, Result<Response<Body>, Infallible>> {
-        let mut request = request.map(Body::new);
+    fn answer(
+        &self,
+        request: Request<Incoming>,
+    ) -> impl Future<Output = Result<Response<PaidBody>, Infallible>> + use<> {
+        let request = request.map(Body::new);
         self.entrance.activity.note_call();
-        let charge = match self.entrance.account.begin_call() {
-            Ok(charge) => charge,
-            Err(status) if is_grpc(&request) => return Box::pin(ready(Ok(status.into_http()))),
-            Err(status) => return Box::pin(ready(Ok(json::refusal(&status)))),
+        let charge = self.entrance.account.begin_call();
+        let is_call = self.entrance.audience == Audience::Clients && is_grpc(&request) && !is_from_web_page(&request);
+        let response = match &charge {
+            Ok(charge) if is_call => {
+                calls::answer(&self.callers, charge.clone(), self.read_ahead(request, charge)).left_future()
+            }
+            Ok(charge) => self.answer_otherwise(charge.clone(), request).right_future(),
+            Err(status) if is_grpc(&request) => at_once(status.clone().into_http()).right_future(),
+            Err(status) => at_once(json::refusal(status)).right_future(),
         };
-        if request.version() == Version::HTTP_2 && calls::takes_many_requests(request.uri().path()) {
-            request = request.map(|body| self.inlets.read_ahead(body, charge.clone()));
-        }
-        request.extensions_mut().insert(charge.clone());
-        request.extensions_mut().insert(self.entrance.url.clone());
-        if let Some(user) = &self.user {
-            request.extensions_mut().insert(user.clone());
-        }
-        let response = self.route(request);
-        Box::pin(async move { Ok(response.await.map(|body| memory::paid_by(charge, body))) })
+        response.map(|response| Ok(response.map(|body| PaidBody { body, charge: charge.ok() })))
     }
 
-    /// Boxed, because the parts are large and most connections wait.
-    fn route(&self, request: Request<Body>) -> Answered<'static, Response<Body>> {
-        let gateway = self.entrance.gateway.clone();
-        let audience = self.entrance.audience;
-        if is_from_web_page(&request) {
-            Box::pin(async { pages::text(StatusCode::FORBIDDEN, "the gateway does not answer web pages\n") })
-        } else if audience == Audience::Clients && is_grpc(&request) {
-            Box::pin(calls::answer(gateway, request))
-        } else if audience == Audience::Clients && websocket::is_asked_for(&request) {
-            let response = match websocket::accept(gateway, request) {
-                Ok((response, call)) => {
-                    *self.websocket.lock().unwrap_or_else(PoisonError::into_inner) = Some(call);
-                    response
-                }
-                Err(status) => json::refusal(&status),
-            };
-            Box::pin(ready(response))
-        } else if audience == Audience::Clients && json::call_path(request.uri()).is_some() {
-            Box::pin(json::answer(gateway, request))
+    /// Has the requests of a stream read as they arrive.
+    fn read_ahead(&self, request: Request<Body>, charge: &Arc<Charge>) -> Request<Body> {
+        if request.version() == Version::HTTP_2 && calls::takes_many_requests(request.uri().path()) {
+            request.map(|body| self.inlets.read_ahead(body, charge.clone()))
         } else {
-            Box::pin(pages::answer(gateway, request))
+            request
         }
     }
+
+    /// Answers a request that is no call in gRPC. Boxed, because these futures are large.
+    fn answer_otherwise(&self, charge: Arc<Charge>, request: Request<Body>) -> Answered<'static, Response<Body>> {
+        let is_client = self.entrance.audience == Audience::Clients;
+        if is_from_web_page(&request) {
+            at_once(pages::text(StatusCode::FORBIDDEN, "the gateway does not answer web pages\n"))
+        } else if is_client && websocket::is_asked_for(&request) {
+            match websocket::accept(self.callers.clone(), charge, request) {
+                Ok((response, call)) => {
+                    *self.websocket.lock().unwrap_or_else(PoisonError::into_inner) = Some(call);
+                    at_once(response)
+                }
+                Err(status) => at_once(json::refusal(&status)),
+            }
+        } else if is_client && json::call_path(request.uri()).is_some() {
+            Box::pin(json::answer(self.callers.clone(), charge, request))
+        } else {
+            Box::pin(pages::answer(self.entrance.gateway.clone(), request))
+        }
+    }
+}
+
+fn at_once(response: Response<Body>) -> Answered<'static, Response<Body>> {
+    Box::pin(ready(response))
 }
 
 fn is_grpc(request: &Request<Body>) -> bool {

@@ -12,7 +12,7 @@ mod shares;
 pub use shares::MemoryShares;
 
 use crate::responses::refused;
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use hyper::body::{Frame, SizeHint};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -154,9 +154,24 @@ pub(crate) fn holding(bytes: Bytes, payment: impl Send + 'static) -> Bytes {
     Bytes::from_owner(Paid { bytes, _payment: payment })
 }
 
-struct Paid<P> {
+/// Bytes, and what pays for them.
+pub(crate) struct Paid<P> {
     bytes: Bytes,
     _payment: P,
+}
+
+impl<P> Buf for Paid<P> {
+    fn remaining(&self) -> usize {
+        self.bytes.len()
+    }
+
+    fn chunk(&self) -> &[u8] {
+        &self.bytes
+    }
+
+    fn advance(&mut self, count: usize) {
+        self.bytes.advance(count);
+    }
 }
 
 impl<P> AsRef<[u8]> for Paid<P> {
@@ -166,22 +181,22 @@ impl<P> AsRef<[u8]> for Paid<P> {
 }
 
 /// The body of a response, which keeps the charge of its call until its last byte is written.
-pub(crate) fn paid_by(charge: Arc<Charge>, body: Body) -> Body {
-    Body::new(PaidBody { body, charge })
-}
-
-struct PaidBody {
-    body: Body,
-    charge: Arc<Charge>,
+pub(crate) struct PaidBody {
+    pub(crate) body: Body,
+    /// None if the call was refused for want of memory.
+    pub(crate) charge: Option<Arc<Charge>>,
 }
 
 impl hyper::body::Body for PaidBody {
-    type Data = Bytes;
+    type Data = Paid<Option<Arc<Charge>>>;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Self::Data>, Status>>> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
-        polled.map_ok(|frame| frame.map_data(|bytes| holding(bytes, self.charge.clone())))
+        polled.map_ok(|frame| frame.map_data(|bytes| Paid { bytes, _payment: self.charge.clone() }))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -193,25 +208,18 @@ impl hyper::body::Body for PaidBody {
     }
 }
 
-/// What the call of a request is charged.
-pub(crate) fn charge_of(request: &hyper::Request<Body>) -> Option<Arc<Charge>> {
-    request.extensions().get().cloned()
+/// Has a call charged for all that arrives of its body. For bodies that are kept whole.
+pub(crate) fn charged<B>(body: B, charge: Arc<Charge>) -> Charged<B> {
+    Charged { body, charge }
 }
 
-/// Has the call of a request charged for all that arrives of its body. For bodies that are kept whole.
-pub(crate) fn charged(request: hyper::Request<Body>) -> hyper::Request<Body> {
-    match charge_of(&request) {
-        Some(charge) => request.map(|body| Body::new(Charged { body, charge })),
-        None => request,
-    }
-}
-
-struct Charged {
-    body: Body,
+/// The body that [`charged`] makes.
+pub(crate) struct Charged<B> {
+    body: B,
     charge: Arc<Charge>,
 }
 
-impl hyper::body::Body for Charged {
+impl<B: hyper::body::Body<Data = Bytes, Error = Status> + Unpin> hyper::body::Body for Charged<B> {
     type Data = Bytes;
     type Error = Status;
 

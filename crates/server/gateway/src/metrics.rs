@@ -5,6 +5,7 @@
 mod calls;
 mod replicas;
 
+pub(crate) use calls::Counted;
 pub(crate) use replicas::Probes;
 
 use crate::ETCD_VERSION;

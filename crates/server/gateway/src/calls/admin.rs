@@ -29,9 +29,8 @@ pub(super) struct Approach {
 }
 
 impl Approach {
-    pub(super) fn of<B>(request: &Request<B>) -> Option<Self> {
-        let at = request.extensions().get::<ListenUrl>()?;
-        Some(Self { entrance: at.into(), dialled: host_of(request).and_then(|host| Url::dialled(&host, at)) })
+    pub(super) fn of<B>(request: &Request<B>, at: &ListenUrl) -> Self {
+        Self { entrance: at.into(), dialled: host_of(request).and_then(|host| Url::dialled(&host, at)) }
     }
 }
 
@@ -39,15 +38,13 @@ impl Approach {
 pub(super) async fn member_list(
     gateway: Arc<Gateway>,
     request: pb::MemberListRequest,
-    approach: Option<Approach>,
+    Approach { entrance, dialled }: Approach,
 ) -> Result<pb::MemberListResponse, Status> {
     gateway.check_login_for_status().await?;
     if request.linearizable {
         gateway.check_quorum()?;
     }
     gateway.glance_at_members().await;
-    let Approach { entrance, dialled } =
-        approach.ok_or_else(|| Status::internal("synod: the call has no connection"))?;
     let used = [dialled.unwrap_or_else(|| entrance.clone())];
     let advertised = &gateway.options.advertised_urls;
     let own = member(gateway.members.own.id, if advertised.is_empty() { &used } else { advertised });

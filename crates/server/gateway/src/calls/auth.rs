@@ -1,6 +1,6 @@
 //! Calls about users and roles, and logins.
 
-use super::Call;
+use super::method::Method;
 use crate::api::{authpb, etcdserverpb as pb};
 use crate::gateway::{Gateway, unexpected};
 use crate::limits::beyond;
@@ -8,35 +8,33 @@ use crate::passwords::PASSWORD_BYTES_MAX;
 use crate::responses::refused;
 use authpb::permission::Type;
 use bytes::Bytes;
-use hyper::http;
 use std::sync::Arc;
 use synod_etcd::{
     Answer, AuthRequest, AuthResponse, Error, KeyRange, MAX_NAME_BYTES, Operation, Permission, PermissionKind, Revision,
 };
 use tonic::Status;
-use tonic::body::Body;
 
-/// Answers a call of the service for users; `None` if there is no such method.
-pub(super) async fn answer(call: Call, method: &str) -> Option<http::Response<Body>> {
-    Some(match method {
-        "AuthEnable" => call.unary(enable).await,
-        "AuthDisable" => call.unary(disable).await,
-        "AuthStatus" => call.unary(status).await,
+/// The method with this name in the service for users, if there is one.
+pub(super) fn method(name: &str) -> Option<Method> {
+    Some(match name {
+        "AuthEnable" => Method::unary(enable),
+        "AuthDisable" => Method::unary(disable),
+        "AuthStatus" => Method::unary(status),
         // A login may wait long for its password to be hashed, and must not keep a turn from other calls meanwhile.
-        "Authenticate" => call.blocking().unary(authenticate).await,
-        "UserAdd" => call.unary(user_add).await,
-        "UserGet" => call.unary(user_get).await,
-        "UserList" => call.unary(user_list).await,
-        "UserDelete" => call.unary(user_delete).await,
-        "UserChangePassword" => call.unary(user_change_password).await,
-        "UserGrantRole" => call.unary(user_grant_role).await,
-        "UserRevokeRole" => call.unary(user_revoke_role).await,
-        "RoleAdd" => call.unary(role_add).await,
-        "RoleGet" => call.unary(role_get).await,
-        "RoleList" => call.unary(role_list).await,
-        "RoleDelete" => call.unary(role_delete).await,
-        "RoleGrantPermission" => call.unary(role_grant_permission).await,
-        "RoleRevokePermission" => call.unary(role_revoke_permission).await,
+        "Authenticate" => Method::unary(authenticate).blocking(),
+        "UserAdd" => Method::unary(user_add),
+        "UserGet" => Method::unary(user_get),
+        "UserList" => Method::unary(user_list),
+        "UserDelete" => Method::unary(user_delete),
+        "UserChangePassword" => Method::unary(user_change_password),
+        "UserGrantRole" => Method::unary(user_grant_role),
+        "UserRevokeRole" => Method::unary(user_revoke_role),
+        "RoleAdd" => Method::unary(role_add),
+        "RoleGet" => Method::unary(role_get),
+        "RoleList" => Method::unary(role_list),
+        "RoleDelete" => Method::unary(role_delete),
+        "RoleGrantPermission" => Method::unary(role_grant_permission),
+        "RoleRevokePermission" => Method::unary(role_revoke_permission),
         _ => return None,
     })
 }

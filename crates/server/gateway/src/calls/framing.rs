@@ -5,6 +5,7 @@
 
 use crate::long::{self, ANSWER_BYTES_MAX, Share};
 use crate::memory::holding;
+use crate::metrics::Counted;
 use bytes::{Buf, BufMut, Bytes};
 use futures_util::stream::try_unfold;
 use http_body_util::BodyExt;
@@ -16,7 +17,6 @@ use std::collections::VecDeque;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 use tokio::task::yield_now;
-use tokio_stream::Stream;
 use tonic::body::Body;
 use tonic::{Code, Status};
 
@@ -26,7 +26,13 @@ const PREFIX_BYTES: usize = 5;
 const CHUNK_BYTES: usize = 1 << 20;
 
 /// The answers of a call.
-pub(super) type Answers = Pin<Box<dyn Stream<Item = Result<Encoded, Status>> + Send>>;
+pub(super) enum Answers {
+    One(Encoded),
+    Many(Stream),
+}
+
+/// Answers that come one after the other.
+pub(super) type Stream = Pin<Box<dyn tokio_stream::Stream<Item = Result<Encoded, Status>> + Send>>;
 
 /// Messages with their prefixes. Each message begins with a chunk of its own.
 #[derive(Debug, Default)]
@@ -116,16 +122,24 @@ pub(crate) fn item_bytes(field: u32, item: &impl Message) -> usize {
     prost::encoding::message::encoded_len(field, item)
 }
 
-/// The response with these answers, and then the call's status.
-pub(super) fn respond(answers: Answers) -> Response<Body> {
-    let mut response = Response::new(Body::new(Frames { answers: Some(answers), sending: Encoded::default() }));
+/// The response with these answers and then the call's status, or with only the status of a call that has failed.
+pub(super) fn respond(answers: Result<Answers, Status>, mut counted: Counted) -> Response<Body> {
+    let (sending, further) = match answers {
+        Ok(Answers::One(answer)) => (answer, None),
+        Ok(Answers::Many(answers)) => (Encoded::default(), Some(answers)),
+        Err(status) => {
+            counted.end(status.code());
+            return status.into_http();
+        }
+    };
+    let mut response = Response::new(Body::new(Frames { sending, further, has_ended: false, counted }));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
     response
 }
 
 /// The messages in a body that [`respond`] has made, and then its error. Each keeps what pays for it. The gRPC library
 /// would copy them into a buffer that nobody counts, and keep that buffer at its largest size.
-pub(crate) fn messages(body: Body) -> impl Stream<Item = Result<Bytes, Status>> {
+pub(crate) fn messages(body: Body) -> impl tokio_stream::Stream<Item = Result<Bytes, Status>> {
     try_unfold(body, async |mut body| Ok(next_message(&mut body).await?.map(|message| (message, body))))
 }
 
@@ -153,9 +167,11 @@ async fn next_chunk(body: &mut Body) -> Result<Option<Bytes>, Status> {
 }
 
 struct Frames {
-    /// None once the status is sent.
-    answers: Option<Answers>,
     sending: Encoded,
+    further: Option<Stream>,
+    /// Whether the status is sent.
+    has_ended: bool,
+    counted: Counted,
 }
 
 impl hyper::body::Body for Frames {
@@ -163,24 +179,34 @@ impl hyper::body::Body for Frames {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        let status = loop {
+        if self.has_ended {
+            return Poll::Ready(None);
+        }
+        let failure = loop {
             if let Some(chunk) = self.sending.chunks.pop_front() {
+                self.counted.sends(chunk.len());
                 return Poll::Ready(Some(Ok(Frame::data(chunk))));
             }
-            let Some(answers) = &mut self.answers else { return Poll::Ready(None) };
-            match ready!(answers.as_mut().poll_next(context)) {
+            let Some(further) = &mut self.further else { break None };
+            match ready!(further.as_mut().poll_next(context)) {
                 Some(Ok(answer)) => self.sending = answer,
-                Some(Err(status)) => break status,
-                None => break Status::ok(""),
+                Some(Err(status)) => break Some(status),
+                None => break None,
             }
         };
-        self.answers = None;
+        self.further = None;
+        self.has_ended = true;
+        self.counted.end(failure.as_ref().map_or(Code::Ok, Status::code));
         let mut trailers = HeaderMap::new();
-        Poll::Ready(Some(status.add_header(&mut trailers).map(|()| Frame::trailers(trailers))))
+        match failure {
+            Some(status) => status.add_header(&mut trailers)?,
+            None => drop(trailers.insert(Status::GRPC_STATUS, HeaderValue::from_static("0"))),
+        }
+        Poll::Ready(Some(Ok(Frame::trailers(trailers))))
     }
 
     fn is_end_stream(&self) -> bool {
-        self.answers.is_none()
+        self.has_ended
     }
 }
 

@@ -29,13 +29,13 @@ type Parts = mpsc::Sender<Result<pb::RangeStreamResponse, Status>>;
 pub(super) fn range_stream(
     gateway: Arc<Gateway>,
     mut requests: Streaming<pb::RangeRequest>,
-    charge: Option<Arc<Charge>>,
+    charge: Arc<Charge>,
 ) -> impl Stream<Item = Result<pb::RangeStreamResponse, Status>> {
     let (parts, stream) = mpsc::channel(PARTS_MAX);
     tokio::spawn(async move {
         let sent = async {
             let request = arrival(requests.message()).await??.unwrap_or_default();
-            send(&gateway, Consistency::of(&request), check(request)?, &parts, charge.as_deref()).await
+            send(&gateway, Consistency::of(&request), check(request)?, &parts, &charge).await
         };
         let status = tokio::select! {
             sent = sent => sent.err(),
@@ -72,7 +72,7 @@ async fn send(
     consistency: Consistency,
     mut request: RangeRequest,
     parts: &Parts,
-    charge: Option<&Charge>,
+    charge: &Charge,
 ) -> Result<(), Status> {
     // The latest keys, which wait until it is known whether they are the last.
     let mut held = pb::RangeResponse::default();
@@ -95,9 +95,7 @@ async fn send(
         largest = largest.max(bytes);
         // Parts that were sent are freed, so the call is charged only for those that can be in memory at once.
         let kept = read.min(PARTS_KEPT * largest);
-        if let Some(charge) = charge {
-            charge.add(kept - charged)?;
-        }
+        charge.add(kept - charged)?;
         charged = kept;
         drop(permit);
         // That of the store when the call began, also if an older one is read.

@@ -2,7 +2,7 @@
 
 use crate::Answered;
 use crate::gateway::Gateway;
-use hyper::http::HeaderMap;
+use hyper::header::{HeaderMap, HeaderName};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
@@ -13,6 +13,8 @@ use tonic::Status;
 
 /// How often it is checked whether there is a quorum, for a client that needs one.
 const QUORUM_CHECK: Duration = Duration::from_secs(1);
+
+static HAS_LEADER: HeaderName = HeaderName::from_static("hasleader");
 
 /// What a client needs of the cluster.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -25,7 +27,7 @@ pub(super) enum Needs {
 
 impl Needs {
     pub(super) fn of(headers: &HeaderMap) -> Self {
-        if headers.get("hasleader").is_some_and(|value| value == "true") { Self::Quorum } else { Self::History }
+        if headers.get(&HAS_LEADER).is_some_and(|value| value == "true") { Self::Quorum } else { Self::History }
     }
 
     /// Refuses a call that needs a quorum while there is none.

@@ -2,11 +2,10 @@
 //!
 //! What a call does is the same either way, because it is the same code that answers it.
 
-use crate::calls::{self, ARRIVAL_TIMEOUT, framing, limits};
+use crate::calls::{self, ARRIVAL_TIMEOUT, Callers, framing, limits};
 use crate::descriptors::DESCRIPTORS;
-use crate::gateway::Gateway;
 use crate::long::Pool;
-use crate::memory::{self, holding};
+use crate::memory::{self, Charge, holding};
 use crate::responses::refused;
 use bytes::{BufMut, Bytes, BytesMut};
 use http_body_util::{BodyExt, Full, Limited, StreamBody};
@@ -117,7 +116,7 @@ pub(super) fn method_of(uri: &Uri) -> Result<MethodDescriptor, Status> {
     Ok(service.methods().find(|known| known.name() == method).expect("its descriptor is there"))
 }
 
-pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Response<Body> {
+pub(super) async fn answer(callers: Arc<Callers>, charge: Arc<Charge>, request: Request<Body>) -> Response<Body> {
     let method = match method_of(request.uri()) {
         Ok(method) => method,
         Err(status) => return refusal(&status),
@@ -126,10 +125,11 @@ pub(super) async fn answer(gateway: Arc<Gateway>, request: Request<Body>) -> Res
         return failure(StatusCode::METHOD_NOT_ALLOWED, &Status::unimplemented("Method Not Allowed"));
     }
     let response = async {
-        let (parts, body) = memory::charged(request).into_parts();
+        let (parts, body) = request.into_parts();
+        let body = Body::new(memory::charged(body, charge.clone()));
         let messages = encode(&method, &collect(body).await?)?;
-        let pool = gateway.long_answers.clone();
-        let mut answers = call(gateway, &method, parts, Body::new(Full::new(messages))).await?;
+        let pool = callers.gateway().long_answers.clone();
+        let mut answers = call(&callers, charge, &method, parts, Body::new(Full::new(messages))).await?;
         if method.name() == SNAPSHOT {
             return Ok(respond(StatusCode::OK, download(method, answers, pool).await?));
         }
@@ -211,7 +211,8 @@ pub(super) fn encode(method: &MethodDescriptor, text: &[u8]) -> Result<Bytes, St
 
 /// Makes the call of a request whose messages are encoded. Returns its answers, or why it has none.
 pub(super) async fn call(
-    gateway: Arc<Gateway>,
+    callers: &Callers,
+    charge: Arc<Charge>,
     method: &MethodDescriptor,
     mut request: Parts,
     messages: Body,
@@ -221,7 +222,7 @@ pub(super) async fn call(
     uri.path_and_query = Some(path.parse().expect("names are valid in paths"));
     request.uri = Uri::from_parts(uri).expect("only its path is new");
     request.headers = metadata(&request.headers);
-    let response = calls::answer(gateway, Request::from_parts(request, messages)).await;
+    let response = calls::answer(callers, charge, Request::from_parts(request, messages)).await;
     match Status::from_header_map(response.headers()).filter(|status| status.code() != Code::Ok) {
         Some(status) => Err(status),
         None => Ok(Box::pin(framing::messages(response.into_body()).fuse())),

@@ -3,9 +3,9 @@
 //! Unlike a plain request, a WebSocket lets a client go on sending while it receives: further watches, or renewals.
 
 use super::json;
-use crate::gateway::Gateway;
+use crate::Answered;
+use crate::calls::Callers;
 use crate::memory::Charge;
-use crate::{Answered, memory};
 use bytes::Bytes;
 use futures_util::{Sink, SinkExt, Stream, StreamExt};
 use http_body_util::StreamBody;
@@ -55,7 +55,8 @@ pub(super) fn has_own_origin(request: &Request<Body>) -> bool {
 
 /// The response that opens a WebSocket, and the call that takes the connection over once that response is sent.
 pub(super) fn accept(
-    gateway: Arc<Gateway>,
+    callers: Arc<Callers>,
+    charge: Arc<Charge>,
     mut request: Request<Body>,
 ) -> Result<(Response<Body>, Answered<'static, ()>), Status> {
     let method = json::method_of(request.uri())?;
@@ -65,11 +66,10 @@ pub(super) fn accept(
         request.headers_mut().insert(AUTHORIZATION, token);
         response.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, HeaderValue::from_static("Bearer"));
     }
-    let charge = memory::charge_of(&request);
     // One message that is being put together, and the frame that continues it.
-    charge.as_ref().map_or(Ok(()), |charge| charge.add(2 * MESSAGE_BYTES_MAX))?;
+    charge.add(2 * MESSAGE_BYTES_MAX)?;
     let upgrade = hyper::upgrade::on(&mut request);
-    Ok((response, Box::pin(converse(gateway, method, request.into_parts().0, upgrade, charge))))
+    Ok((response, Box::pin(converse(callers, method, request.into_parts().0, upgrade, charge))))
 }
 
 /// The token of a client that cannot set headers, and names the protocols `Bearer, TOKEN` instead.
@@ -79,11 +79,11 @@ fn bearer(request: &Request<Body>) -> Option<HeaderValue> {
 
 /// Carries one call. The charge lasts as long as the socket.
 async fn converse(
-    gateway: Arc<Gateway>,
+    callers: Arc<Callers>,
     method: MethodDescriptor,
     request: Parts,
     upgrade: OnUpgrade,
-    _charge: Option<Arc<Charge>>,
+    charge: Arc<Charge>,
 ) {
     let Ok(socket) = upgrade.await else { return };
     let config =
@@ -92,7 +92,7 @@ async fn converse(
     let config = config.read_buffer_size(1024).write_buffer_size(0).max_write_buffer_size(2 * FRAME_BYTES_MAX);
     let (mut sink, mut stream) =
         WebSocketStream::from_raw_socket(TokioIo::new(socket), Role::Server, Some(config)).await.split();
-    let pool = gateway.long_answers.clone();
+    let pool = callers.gateway().long_answers.clone();
     let (requests, messages) = mpsc::channel(1);
     let (refusals, mut refused) = mpsc::channel(1);
     let reads = async {
@@ -107,7 +107,7 @@ async fn converse(
         let mut answers = tokio::select! {
             biased;
             Some(status) = refused.recv() => return Err(status),
-            answers = json::call(gateway, &method, request, messages) => answers?,
+            answers = json::call(&callers, charge.clone(), &method, request, messages) => answers?,
         };
         loop {
             let answer = tokio::select! {

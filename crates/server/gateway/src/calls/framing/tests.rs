@@ -16,7 +16,8 @@ async fn a_long_message_that_is_joined_for_its_translation_keeps_its_share() {
     let share = pool.wait_for(1).await.unwrap();
     let kvs = vec![mvccpb::KeyValue { value: vec![7; CHUNK_BYTES].into(), ..mvccpb::KeyValue::default() }; 2];
     let encoded = Encoded::long(pb::RangeResponse::default(), KVS, kvs.iter().cloned(), share).await.unwrap();
-    let body = respond(Box::pin(tokio_stream::once(Ok(encoded)))).into_body();
+    let counted = crate::metrics::Metrics::default().calls.begin("");
+    let body = respond(Ok(Answers::One(encoded)), counted).into_body();
 
     let joined: Vec<Bytes> = messages(body).map(Result::unwrap).collect().await;
     assert!(pb::RangeResponse::decode(&joined[0][..]).unwrap().kvs == kvs);
