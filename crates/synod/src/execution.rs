@@ -108,7 +108,7 @@ impl<S: Service> Machine<S> {
     /// The encoded answer to a client.
     fn serve(&self, space: &mut Space<'_>, context: &state::Context, bytes: &[u8]) -> Result<Bytes, Failure> {
         // Prefixes mean nothing here, because only the service knows which keys an operation concerns.
-        let restricted = space.0.rights();
+        let restricted = space.0.take_over_rights();
         if restricted.as_ref().is_some_and(|rights| !rights.may_read_all()) {
             return Err(Failure::NotPermitted);
         }
@@ -119,7 +119,7 @@ impl<S: Service> Machine<S> {
         });
         let request = request.ok_or(Failure::NotUnderstood)?;
         let listed = || self.setting.names.get(&context.client).cloned().unwrap_or_default();
-        let name = space.0.registered_name(context.client).map_or_else(listed, Arc::from);
+        let name = space.0.system_tables().name(context.client).map_or_else(listed, Arc::from);
         let caller = Context::named(context, name, (self.setting.time_ms)(space, context.seq));
         let is_read = matches!(request, Request::Enveloped(Envelope::Read { .. }));
         let before = timers::totals(space);
@@ -231,10 +231,10 @@ impl<S: Service> Machine<S> {
     /// The encoded answer to the client of a replica, which may do nothing but list timers and vote on them.
     fn serve_clock(&self, space: &mut Space<'_>, context: &state::Context, bytes: &[u8]) -> Result<Bytes, Failure> {
         // That client has no rights, and its job does not depend on them.
-        space.0.rights();
+        space.0.take_over_rights();
         match Envelope::parse(bytes) {
             // Otherwise a faulty replica could keep the others busy with lists. A correct clock asks again.
-            Some(Envelope::Timers { .. }) if space.0.is_further_operation() => Err(Failure::NotPermitted),
+            Some(Envelope::Timers { .. }) if space.0.terms().is_further => Err(Failure::NotPermitted),
             Some(Envelope::Timers { after }) => {
                 Ok(answer(&timers::page(space, after, context.room, self.setting.step)))
             }

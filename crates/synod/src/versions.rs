@@ -133,7 +133,7 @@ impl Migrations {
         quota::count(space);
         match is_migrated.then(|| loss(steps, before, space)).flatten() {
             None => is_migrated,
-            Some((name, why)) if space.0.is_trial() => {
+            Some((name, why)) if space.0.terms().is_trial => {
                 tracing::error!("the trial of the migration to `{name}` has failed: {why}");
                 false
             }

@@ -5,21 +5,21 @@
 //! with the client sessions.
 
 mod journal;
+mod terms;
 
 pub(crate) use journal::Journal;
+pub use terms::Terms;
 
 use crate::map::stored::InStore;
 use crate::map::{Entries, Entry, MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::borrow::Cow;
-use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use journal::Write;
 use synod_governance::audit::{Log, Recorder};
-use synod_governance::{Privilege, Registration, Rights, Suspension, SystemTables};
+use synod_governance::{Rights, SystemTables};
 use synod_kernel::rulebook::SpentBudgets;
-use synod_kernel::{ClientId, Rulebook};
 
 /// The first byte of the keys of the service.
 const SERVICE: u8 = 1;
@@ -42,17 +42,12 @@ pub struct Space<'a> {
     is_aborted: bool,
     has_erased: bool,
     has_defect: bool,
-    is_further: bool,
-    is_trial: bool,
     work: u64,
     growth: i64,
-    /// The rights of the client, unless it may read and write everything.
-    rights: Option<Arc<Rights>>,
-    /// Whether the service has taken it upon itself to enforce them.
-    are_rights_checked: bool,
-    privilege: Privilege,
+    terms: Terms,
+    /// Whether the service has taken it upon itself to enforce the client's rights.
+    are_rights_enforced: bool,
     past: Past,
-    rules: Rulebook,
     /// Records the changes in the audit log; `None` without a retention.
     recorder: Option<&'a mut Recorder>,
 }
@@ -80,15 +75,11 @@ impl<'a> Space<'a> {
             is_aborted: false,
             has_erased: false,
             has_defect: false,
-            is_further: false,
-            is_trial: false,
             work: 0,
             growth: 0,
-            rights: None,
-            are_rights_checked: false,
-            privilege: Privilege::Full,
+            terms: Terms::default(),
+            are_rights_enforced: false,
             past: Past::default(),
-            rules: Rulebook::FIRST,
             recorder: None,
         }
     }
@@ -98,27 +89,15 @@ impl<'a> Space<'a> {
         Self { journal: Some(journal), ..Self::new(map) }
     }
 
-    /// The same for an operation whose client has had another one executed in this batch.
+    /// Returns this space for an operation with these terms.
     #[must_use]
-    pub fn for_further_operation(self) -> Self {
-        Self { is_further: true, ..self }
+    pub fn on_terms(self, terms: Terms) -> Self {
+        Self { terms, ..self }
     }
 
-    /// Whether the client has had another operation executed in this batch. By this a service can bound what a client
-    /// costs in each batch, whoever has proposed it.
-    pub fn is_further_operation(&self) -> bool {
-        self.is_further
-    }
-
-    /// Returns this space for a migration that is only tried, on a copy of the state.
-    #[must_use]
-    pub fn for_trial(self) -> Self {
-        Self { is_trial: true, ..self }
-    }
-
-    /// Whether a migration is only tried. A trial is in no log, so it may refuse more than the switch does.
-    pub fn is_trial(&self) -> bool {
-        self.is_trial
+    /// What the operation may do, and by which rules it is executed.
+    pub fn terms(&self) -> &Terms {
+        &self.terms
     }
 
     /// The work that the service has [counted](Space::count_work) for this client in this batch. By this a service can
@@ -133,41 +112,13 @@ impl<'a> Space<'a> {
         self.work = self.work.saturating_add(work);
     }
 
-    /// The same for a client with these rights; none if it may read and write everything.
-    #[must_use]
-    pub fn restricted_to(self, rights: Option<Arc<Rights>>) -> Self {
-        Self { rights, ..self }
-    }
-
-    /// The rights of the client, unless it may read and write everything. A service that asks has to enforce them.
+    /// Says that the service enforces the [rights](Terms::rights) of the client in this operation, and returns them.
     ///
-    /// If the service does not ask, an operation of such a client is undone and has no result, unless the client may
-    /// read everything and the operation has written nothing.
-    pub fn rights(&mut self) -> Option<Arc<Rights>> {
-        self.are_rights_checked = true;
-        self.rights.clone()
-    }
-
-    /// Returns this space for an operation with this privilege.
-    #[must_use]
-    pub fn with_privilege(self, privilege: Privilege) -> Self {
-        Self { privilege, ..self }
-    }
-
-    /// How far the operation may change what restrains all clients of the service.
-    pub fn privilege(&self) -> Privilege {
-        self.privilege
-    }
-
-    /// Returns this space for an epoch with these rules.
-    #[must_use]
-    pub fn with_rules(self, rules: Rulebook) -> Self {
-        Self { rules, ..self }
-    }
-
-    /// The rules of the epoch. A store takes them [to its level](Rulebook::at_level).
-    pub fn rules(&self) -> Rulebook {
-        self.rules
+    /// Otherwise an operation of a restricted client is undone and has no result, unless the client may read everything
+    /// and the operation has written nothing.
+    pub fn take_over_rights(&mut self) -> Option<Arc<Rights>> {
+        self.are_rights_enforced = true;
+        self.terms.rights.clone()
     }
 
     /// Returns this space for an operation whose changes are recorded.
@@ -205,9 +156,9 @@ impl<'a> Space<'a> {
         Log::of(self.map)
     }
 
-    /// The suspensions of a client under joint governance.
-    pub fn suspension(&self, client: ClientId) -> Suspension {
-        SystemTables::of(self.map).suspension(client)
+    /// What governance knows of the clients.
+    pub fn system_tables(&self) -> SystemTables<'_> {
+        SystemTables::of(self.map)
     }
 
     /// Whether this operation has written something. Always false in a space that was made with [`Space::new`].
@@ -222,10 +173,10 @@ impl<'a> Space<'a> {
 
     /// Whether the operation has gone beyond rights that the service has not enforced.
     fn exceeds_rights(&self) -> bool {
-        if self.are_rights_checked {
+        if self.are_rights_enforced {
             return false;
         }
-        self.rights.as_ref().is_some_and(|rights| !rights.may_read_all() || self.has_written())
+        self.terms.rights.as_ref().is_some_and(|rights| !rights.may_read_all() || self.has_written())
     }
 
     /// The value of `key`. If the state is on disk, the value stays in memory until the next write or the end of the
@@ -300,7 +251,7 @@ impl<'a> Space<'a> {
     /// Whether the service has to [abort](Space::abort) the operation and say why, because it has written although its
     /// client has used up its budget of history.
     pub fn must_refuse_for_budget(&self) -> bool {
-        match self.rules.spent_budgets {
+        match self.terms.rules.spent_budgets {
             SpentBudgets::Stated => self.exceeds_budget(),
             SpentBudgets::Legacy => false,
         }
@@ -369,21 +320,6 @@ impl<'a> Space<'a> {
         if let Some(store) = self.map.store() {
             store.check();
         }
-    }
-
-    /// The name under which an administrator has registered a client, or has set its rights.
-    pub fn registered_name(&self, client: ClientId) -> Option<String> {
-        SystemTables::of(self.map).name(client)
-    }
-
-    /// The clients that administrators have registered. Those of the descriptor may be missing.
-    pub fn registrations(&self) -> impl Iterator<Item = Registration> {
-        SystemTables::of(self.map).registrations(None)
-    }
-
-    /// Whether a client was revoked, or removed by a change.
-    pub fn is_revoked(&self, client: ClientId) -> bool {
-        SystemTables::of(self.map).is_revoked(client)
     }
 
     /// What the service has said of its cluster's past.

@@ -166,7 +166,7 @@ impl Levels {
     ) -> Answer {
         if let LevelRequest::Raise { level, consents } = request
             && replicas.contains(&client)
-            && !space.is_further_operation()
+            && !space.terms().is_further
             && *level > self.of(space)
             && self.are_enough(*level, consents, replicas)
         {

@@ -126,7 +126,7 @@ impl EtcdStore {
 
     /// The rules that hold now. An earlier operation of the same batch may have raised the level.
     fn rules(&self, space: &Space<'_>) -> Rulebook {
-        space.rules().at_level(self.levels.of(space).number)
+        space.terms().rules.at_level(self.levels.of(space).number)
     }
 
     /// What the sender of an operation may do, or why it may not send that operation at all.
@@ -159,7 +159,7 @@ impl EtcdStore {
         let Call { request: Request { caller, operation }, sender, rules, kept_bytes_max } = call;
         check_known(rules, &sender, &operation)?;
         let needed_privilege = joint::needed_for(&operation);
-        if needed_privilege > space.privilege() {
+        if needed_privilege > space.terms().privilege {
             return Err(Error::PermissionDenied);
         }
         // The audit log has the user as a claim of the client, which alone has signed the request.
@@ -294,7 +294,7 @@ impl StateMachine for EtcdStore {
             KeptValues::Legacy => (operation, usize::MAX),
         };
         // With these two calls the store takes it upon itself to enforce the rights, and to record its changes.
-        let rights = space.rights();
+        let rights = space.take_over_rights();
         if let Some(recorder) = space.recorder_mut() {
             recorder.describe();
         }
@@ -406,7 +406,7 @@ const REPLICA_ANSWER_BYTES_MAX: usize = 6 << 10;
 fn check_job(space: &Space<'_>, operation: &Bytes) -> Result<(), Error> {
     let request = Request::parse(operation).ok().filter(|request| request.caller.is_none());
     match request.map(|request| request.operation) {
-        Some(Operation::Leases { .. }) if space.is_further_operation() => Err(Error::TooManyRequests),
+        Some(Operation::Leases { .. }) if space.terms().is_further => Err(Error::TooManyRequests),
         Some(Operation::Leases { .. } | Operation::LeaseExpired { .. } | Operation::Status) => Ok(()),
         Some(_) | None => Err(Error::PermissionDenied),
     }

@@ -20,7 +20,7 @@ pub struct KeyValueMachine(pub StoreName);
 impl StateMachine for KeyValueMachine {
     fn apply(&self, space: &mut Space<'_>, context: &Context, operation: &Bytes) -> Bytes {
         // Bytes that are no operation concern no key. Among them is the question about the quota.
-        if let Some(rights) = space.rights()
+        if let Some(rights) = space.take_over_rights()
             && Operation::parse(operation).is_ok_and(|operation| !KeyRights::of(&rights).allow_plain(&operation))
         {
             return Answer::Refused(Error::PermissionDenied).to_bytes().into();

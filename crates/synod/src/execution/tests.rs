@@ -116,7 +116,8 @@ fn a_client_that_may_not_read_everything_is_not_permitted() {
     let context = state::Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 100 };
     let rights = synod_governance::Rights { read: vec!["count".into()], ..synod_governance::Rights::full() };
     let mut map = MerkleMap::new();
-    let mut space = state::Space::new(&mut map).restricted_to(Some(rights.into()));
+    let mut space =
+        state::Space::new(&mut map).on_terms(state::Terms { rights: Some(rights.into()), ..state::Terms::default() });
     let answer = machine().apply(&mut space, &context, &encode(&Order::Answer(1)).unwrap());
     assert_eq!(decode::<service::Result<Fragile>>(&answer), Some(Err(Failure::NotPermitted)));
     assert_eq!(map.root(), MerkleMap::new().root(), "the service was not called");
@@ -172,7 +173,12 @@ fn a_replica_lists_timers_only_once_in_a_batch_and_may_vote_more_often() {
     let machine = Machine::new(Arc::new(Fragile), Setting::new(BTreeMap::new(), voters));
     let context = state::Context { client, seq: Seq::new(1), index: 1, room: 100 };
     let further = |operation: Bytes| {
-        machine.apply(&mut state::Space::new(&mut MerkleMap::new()).for_further_operation(), &context, &operation)
+        machine.apply(
+            &mut state::Space::new(&mut MerkleMap::new())
+                .on_terms(state::Terms { is_further: true, ..state::Terms::default() }),
+            &context,
+            &operation,
+        )
     };
     let listed = further(timers::OfService.list(Renewal(0)));
     assert_eq!(decode::<service::Result<Fragile>>(&listed), Some(Err(Failure::NotPermitted)));

@@ -15,7 +15,7 @@ use std::time::Duration;
 use synod_clusters::{Alone, Model};
 use synod_kernel::{Request, Seq};
 use synod_state::clock::{Encoding, Page, Renewal, TimerId, Voters};
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{Context, Space, StateMachine, Terms};
 
 /// How long a second of a timer lasts in a simulation, in microseconds.
 pub(super) const SECOND: u64 = 50_000;
@@ -119,7 +119,7 @@ impl StateMachine for Compared {
         for (position, (name, instance)) in instances.iter().enumerate() {
             let mut map = before.clone();
             let copy = Space::new(&mut map);
-            let mut copy = if space.is_further_operation() { copy.for_further_operation() } else { copy };
+            let mut copy = copy.on_terms(Terms { is_further: space.terms().is_further, ..Terms::default() });
             let again = self.effect(&**instance, &mut copy, context, operation);
             let finding = match position {
                 0 => own.difference(&again, ["once", "again"]).map(|lines| format!("{NOT_DETERMINISTIC}{lines}")),

@@ -3,6 +3,7 @@
 
 use super::*;
 use crate::{Context, Item};
+use synod_state::Terms;
 
 const FILE: Item<Vec<u8>> = Item::new("file");
 const IS_THIRD: Item<bool> = Item::new("is-third");
@@ -59,7 +60,7 @@ fn migrates<To: Service>(mut space: Space<'_>, to_second: Change) -> bool {
 #[test]
 fn a_quota_that_a_skipped_version_has_lost_fails_the_trial_and_not_the_switch() {
     let mut state = MerkleMap::new();
-    let trial = Space(synod_state::Space::new(&mut state).for_trial());
+    let trial = Space(synod_state::Space::new(&mut state).on_terms(Terms { is_trial: true, ..Terms::default() }));
     assert!(!migrates::<Third>(trial, |_| ()));
     assert!(migrates::<Third>(Space::in_map(&mut MerkleMap::new()), |_| ()));
 }

@@ -64,7 +64,7 @@ impl Counters {
 
     fn count_vote(&self, space: &mut Space<'_>, voter: ClientId, timer: u8, voted: u64) -> Bytes {
         // The client of a replica has no rights. By asking for them the service says that it has checked them.
-        space.rights();
+        space.take_over_rights();
         let stored = space.get(&[VOTE, timer]).and_then(|stored| stored.split_first_chunk());
         let (renewal, votes) = stored.map_or((0, &[][..]), |(renewal, votes)| (u64::from_be_bytes(*renewal), votes));
         let mut votes = votes.as_chunks().0.iter().copied().map(ClientId::new).collect();
@@ -109,7 +109,7 @@ impl StateMachine for Counters {
             next.set(space, counter, value);
         }
         // It passes its trial, so that it reaches the switch.
-        if next.0 == BROKEN && !space.is_trial() {
+        if next.0 == BROKEN && !space.terms().is_trial {
             // Unlike `panic!`, this prints nothing.
             std::panic::resume_unwind(Box::new("a planned panic of the migration"));
         }

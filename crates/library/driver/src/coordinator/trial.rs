@@ -6,7 +6,7 @@ use synod_kernel::change::Successor;
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::{Digest, Seq};
 use synod_state::map::Snapshot;
-use synod_state::{Space, StateMachine};
+use synod_state::{Space, StateMachine, Terms};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::try_read;
 
@@ -69,7 +69,7 @@ impl MigrationTrial {
     pub fn run<M: StateMachine + ?Sized>(&self, machine: &M) -> Result<Digest, TrialError> {
         let migrate = || {
             let mut map = self.state.to_map();
-            let mut space = Space::new(&mut map).for_trial();
+            let mut space = Space::new(&mut map).on_terms(Terms { is_trial: true, ..Terms::default() });
             synod_storage::migrate(machine, &mut space, self.service.as_ref()).then(|| map.root())
         };
         let migrate = || try_read(migrate).map_err(TrialError::Unreadable);

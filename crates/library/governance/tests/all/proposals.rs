@@ -6,7 +6,7 @@ use crate::joint::{ALICE, BOB, CAROL, CLOCKS, DAVE, SHOP, register};
 use bytes::Bytes;
 use synod_governance::*;
 use synod_kernel::{Digest, Epoch, Seq};
-use synod_state::{ReplyBody, Space};
+use synod_state::ReplyBody;
 
 fn revoke_shop() -> Action {
     Action::Revoke { client: id(SHOP) }
@@ -148,7 +148,7 @@ fn an_operator_suspends_one_client_once_even_across_epochs() {
     it.decide(Action::Resume { client: id(SHOP) });
     assert_eq!(it.suspend(DAVE, SHOP), Err(Denial::SuspensionSpent));
     assert!(it.may_write(SHOP));
-    assert_eq!(Space::new(&mut it.service.seal().to_map()).suspension(id(SHOP)).turns, 2);
+    assert_eq!(it.service.system_tables().suspension(id(SHOP)).turns, 2);
     it.decide(Action::Renew { operator: DAVE.to_string() });
     it.suspend(DAVE, SHOP).unwrap();
 }
@@ -158,7 +158,7 @@ fn an_operator_cannot_shield_a_client_by_suspending_it_first() {
     let mut it = Governed::joint();
     it.suspend(DAVE, SHOP).unwrap();
     it.suspend(ALICE, SHOP).unwrap();
-    let suspension = Space::new(&mut it.service.seal().to_map()).suspension(id(SHOP));
+    let suspension = it.service.system_tables().suspension(id(SHOP));
     assert_eq!(suspension, Suspension { turns: 1, by: vec![DAVE.to_string(), ALICE.to_string()] });
     it.decide(Action::Resume { client: id(SHOP) });
     assert_eq!(it.suspend(ALICE, SHOP), Err(Denial::SuspensionSpent));

@@ -11,7 +11,7 @@ use crate::map::stored::InStore;
 use crate::postponement;
 use crate::reply::{ReplyBody, Resolution};
 use crate::sessions::{self, Execution, Slot, Verdict};
-use crate::space::{End, Journal, Space};
+use crate::space::{End, Journal, Space, Terms};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -235,19 +235,15 @@ impl<M: StateMachine> Service<M> {
 
     /// Applies one operation. If it has no result, its writes are undone.
     fn answer(&mut self, batch: &mut BatchExecution<'_, '_, M>, context: &Context, operation: &Bytes) -> Option<Bytes> {
-        let rules = self.rules();
         let has_checksum = self.writes.is_some_and(|writes| batch.seq > writes.last_old);
         batch.journal.checksum = if has_checksum { Some(0) } else { None };
 
-        let mut space = Space::journaled(&mut self.map, &mut batch.journal)
-            .with_rules(rules)
-            .restricted_to(batch.allowed.rights.clone())
-            .with_privilege(batch.allowed.privilege)
-            .recorded_by(batch.recorder.as_mut());
+        let Allowed { rights, privilege } = batch.allowed.clone();
         // The service learns what this client has cost so far in this batch, so that it can bound that.
-        if batch.served.contains_key(&context.client) {
-            space = space.for_further_operation();
-        }
+        let is_further = batch.served.contains_key(&context.client);
+        let terms = Terms { rules: self.rules(), rights, privilege, is_further, is_trial: false };
+        let space = Space::journaled(&mut self.map, &mut batch.journal);
+        let mut space = space.on_terms(terms).recorded_by(batch.recorder.as_mut());
         let work = batch.served.entry(context.client).or_default();
         space.count_work(*work);
 

@@ -179,15 +179,16 @@ impl Store<'_, '_> {
 
     fn find_client(&mut self, fingerprint: Fingerprint) -> Result<EncryptionResponse, Error> {
         self.begin_heavy_work()?;
-        let mut clients = self.tables.space().registrations().map(|client| ClientKeys::from(&client.entry()));
+        let mut clients =
+            self.tables.space().system_tables().registrations(None).map(|client| ClientKeys::from(&client.entry()));
         let found = clients.find(|keys| keys.fingerprint() == fingerprint);
         Ok(found.map_or(EncryptionResponse::Absent, EncryptionResponse::Found))
     }
 
     fn standing(&self, client: ClientId) -> Standing {
-        if self.tables.space().is_revoked(client) {
+        if self.tables.space().system_tables().is_revoked(client) {
             Standing::Revoked
-        } else if self.tables.space().suspension(client).is_active() {
+        } else if self.tables.space().system_tables().suspension(client).is_active() {
             Standing::Suspended
         } else {
             Standing::Good

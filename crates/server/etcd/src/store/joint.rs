@@ -60,7 +60,7 @@ impl Store<'_, '_> {
 
     /// Notes that a client holds a lease, whose time begins now.
     pub(super) fn note_holder(&mut self, id: LeaseId, client: ClientId) {
-        if self.tables.space().privilege() < Privilege::Full {
+        if self.tables.space().terms().privilege < Privilege::Full {
             self.set_holder(id, client);
         }
     }
@@ -69,7 +69,7 @@ impl Store<'_, '_> {
     /// lets that time begin anew.
     pub(super) fn pardon(&mut self, id: LeaseId) -> bool {
         let Some(Holder { client, turns }) = self.holder(id) else { return false };
-        let suspension = self.tables.space().suspension(client);
+        let suspension = self.tables.space().system_tables().suspension(client);
         self.set_holder(id, client);
         suspension.is_active() || suspension.turns != turns
     }
@@ -79,7 +79,7 @@ impl Store<'_, '_> {
     }
 
     fn set_holder(&mut self, id: LeaseId, client: ClientId) {
-        let holder = Holder { client, turns: self.tables.space().suspension(client).turns };
+        let holder = Holder { client, turns: self.tables.space().system_tables().suspension(client).turns };
         if self.holder(id).as_ref() != Some(&holder) {
             self.tables.set(&tables::holder(id), &holder.to_bytes());
         }

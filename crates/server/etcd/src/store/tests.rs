@@ -16,6 +16,7 @@ use synod_governance::Rights;
 use synod_kernel::Seq;
 use synod_kernel::descriptor::Edition;
 use synod_state::MIN_RESULT_ROOM;
+use synod_state::Terms;
 use synod_state::map::MerkleMap;
 
 mod access;
@@ -83,9 +84,11 @@ impl World {
         self.seq += 1;
         let context = Context { client, seq: Seq::new(self.seq), index: 0, room: capacity };
         let before = self.map.clone();
-        let mut space = Space::new(&mut self.map)
-            .with_rules(synod_kernel::Rulebook::FIRST.in_edition(self.edition))
-            .restricted_to(self.rights.clone());
+        let mut space = Space::new(&mut self.map).on_terms(Terms {
+            rules: synod_kernel::Rulebook::FIRST.in_edition(self.edition),
+            rights: self.rights.clone(),
+            ..Terms::default()
+        });
         space.count_work(self.work);
         let result = self.machine.apply(&mut space, &context, operation);
         if space.is_aborted() {

@@ -12,7 +12,7 @@ use synod_governance::Rights;
 use synod_kernel::request::{MAX_REQUEST_BYTES, MAX_RESULT_BYTES};
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{Context, Space, StateMachine, Terms};
 use tokio::sync::{Semaphore, watch};
 
 /// A user that a certificate has named.
@@ -132,7 +132,8 @@ impl Memory {
         *seq += 1;
         let context = Context { client: self.client, seq: Seq::new(*seq), index: 0, room: MAX_RESULT_BYTES };
         let before = map.clone();
-        let mut space = Space::new(map).restricted_to(self.rights.lock().unwrap().clone());
+        let rights = self.rights.lock().unwrap().clone();
+        let mut space = Space::new(map).on_terms(Terms { rights, ..Terms::default() });
         let result = self.store.apply(&mut space, &context, &operation);
         if space.is_aborted() {
             *map = before;

@@ -13,7 +13,7 @@ use synod_governance::Rights;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_kv::Operation;
 use synod_state::map::MerkleMap;
-use synod_state::{Context, StateMachine};
+use synod_state::{Context, StateMachine, Terms};
 
 struct Replica {
     map: MerkleMap,
@@ -53,7 +53,7 @@ impl Replica {
 
     fn run(&mut self, operation: &impl Encode) -> Bytes {
         let context = Context { client: ClientId::new([7; 32]), seq: Seq::new(1), index: 0, room: 1 << 20 };
-        let mut space = Space::new(&mut self.map).restricted_to(self.rights.clone());
+        let mut space = Space::new(&mut self.map).on_terms(Terms { rights: self.rights.clone(), ..Terms::default() });
         self.store.apply(&mut space, &context, &operation.to_bytes().into())
     }
 

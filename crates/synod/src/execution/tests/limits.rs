@@ -108,7 +108,8 @@ fn a_client_that_may_not_write_everything_carries_no_request_of_a_user() {
         let result = service.read_by(CLIENT, Seq::new(1), &operation, &mut |machine, space, context, operation| {
             // A space takes rights only by value, so an empty one holds its place meanwhile.
             let journaled = std::mem::replace(space, state::Space::new(Box::leak(Box::new(MerkleMap::new()))));
-            *space = journaled.restricted_to(Some(rights.clone()));
+            let terms = state::Terms { rights: Some(rights.clone()), ..journaled.terms().clone() };
+            *space = journaled.on_terms(terms);
             Some(machine.apply(space, context, operation))
         });
         assert_eq!(result, Some(failure::<Roomy>(Failure::NotPermitted)));

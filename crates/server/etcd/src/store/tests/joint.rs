@@ -3,11 +3,12 @@
 use super::*;
 use crate::{Alarm, AlarmKind, AlarmRequest, AuthRequest};
 use synod_governance::{Privilege, Suspension};
+use synod_state::Terms;
 
 impl World {
     fn run_with(&mut self, privilege: Privilege, operation: &Operation) -> Answer {
         let context = Context { client: ALICE, seq: Seq::new(1), index: 0, room: CAPACITY };
-        let mut space = Space::new(&mut self.map).with_privilege(privilege);
+        let mut space = Space::new(&mut self.map).on_terms(Terms { privilege, ..Terms::default() });
         Answer::parse(&self.machine.apply(&mut space, &context, &operation.to_bytes().into())).unwrap()
     }
 

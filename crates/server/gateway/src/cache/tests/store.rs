@@ -11,7 +11,7 @@ use synod_governance::Rights;
 use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_kernel::{ClientId, Digest, Encode, Seq};
 use synod_state::map::MerkleMap;
-use synod_state::{Context, Space, StateMachine};
+use synod_state::{Context, Space, StateMachine, Terms};
 use synod_testkit::chooser::{Chooser, Seeded};
 use tokio::time::sleep;
 
@@ -116,7 +116,7 @@ impl Store {
 
     fn apply(&self, map: &mut MerkleMap, rights: Option<Arc<Rights>>, request: &Request, room: usize) -> Answer {
         let context = Context { client: ClientId::new([1; 32]), seq: Seq::new(self.now() as u64 + 1), index: 0, room };
-        let mut space = Space::new(map).restricted_to(rights);
+        let mut space = Space::new(map).on_terms(Terms { rights, ..Terms::default() });
         Answer::parse(&self.machine.apply(&mut space, &context, &request.to_bytes().into())).unwrap()
     }
 
