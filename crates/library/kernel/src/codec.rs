@@ -122,6 +122,13 @@ impl Writer {
         self.0
     }
 
+    /// Replaces what was written by the encoding of a value, and returns that. The memory is used again.
+    pub fn rewrite(&mut self, value: &impl Encode) -> &[u8] {
+        self.0.clear();
+        value.encode(self);
+        &self.0
+    }
+
     /// How much was written, in bytes.
     pub fn len(&self) -> usize {
         self.0.len()

@@ -12,7 +12,6 @@ mod merge;
 mod part;
 mod recent_merges;
 pub(crate) mod record;
-mod settings;
 pub(crate) mod walker;
 
 pub use crate::tree::in_store::{InStore, StoredBytes};
@@ -25,7 +24,6 @@ use alloc::sync::Arc;
 use bytes::Bytes;
 use core::fmt::Debug;
 use record::BranchRecord;
-use settings::Settings;
 use synod_kernel::Digest;
 
 /// Where the records of maps are kept. Positions count the bytes that were ever appended, so older records have lower
@@ -147,7 +145,6 @@ pub(crate) struct Base {
     changed_bytes: u64,
     /// The bytes of the store that this base keeps in use, with the obsolete records between its own.
     pub(crate) span: u64,
-    settings: Arc<Settings>,
     _pin: FilePin,
 }
 
@@ -165,18 +162,18 @@ impl Base {
     ) -> Result<Self, WriteError> {
         let span = manifest.top.map_or(0, |top| top.position.saturating_sub(writer.pinned_with(top.oldest)));
         let pin = writer.finish(manifest.top.as_ref())?;
-        Ok(Self { store: store.clone(), manifest, changed_bytes, span, settings: Arc::default(), _pin: pin })
+        Ok(Self { store: store.clone(), manifest, changed_bytes, span, _pin: pin })
     }
 
     /// The same base, read through another view of its store.
     pub(crate) fn through(&self, store: Arc<dyn Store>) -> Self {
-        Self { store, settings: Arc::default(), ..self.clone() }
+        Self { store, ..self.clone() }
     }
 
     /// The value of a key.
     pub(crate) fn value(&self, key: &[u8]) -> Option<Bytes> {
         let top = self.manifest.top.as_ref()?;
-        self.settings.get_or_read(key, || self.store.look_up(&top.digest, key, &|| self.search(*top, key)))
+        self.store.look_up(&top.digest, key, &|| self.search(*top, key))
     }
 
     fn search(&self, top: Pointer, key: &[u8]) -> Option<Bytes> {

@@ -30,7 +30,7 @@ mod space;
 
 pub use machine::{Context, MIN_RESULT_ROOM, StateMachine};
 pub use reply::{Refusal, ReplyBody, Resolution, is_refusal_or_postponement};
-pub use service::{Apply, MAX_BATCH_RESULTS, Migration, ROOM_PER_BATCH, ROOM_PER_REQUEST, Service};
-pub use space::{MAX_SPACE_KEY_BYTES, Past, Space, Terms, map_key, service_key};
+pub use service::{Apply, MAX_BATCH_RESULTS, Migration, ROOM_PER_BATCH, ROOM_PER_REQUEST, Reading, Service};
+pub use space::{Key, MAX_SPACE_KEY_BYTES, Past, Space, Terms, map_key, service_key};
 pub use synod_kernel::process::{is_postponement, postponement};
 pub use synod_map as map;

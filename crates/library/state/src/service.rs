@@ -8,13 +8,16 @@
 //! durability, state transfer or the order of batches.
 
 mod execution;
+mod reading;
+
+pub use reading::Reading;
 
 use crate::machine::{Context, MIN_RESULT_ROOM, StateMachine};
 use crate::map::stored::InStore;
 use crate::map::{MerkleMap, Snapshot};
 use crate::reply::{ReplyBody, Resolution};
 use crate::sessions::{self, Execution, MAX_CACHED_RESULT, Verdict};
-use crate::space::{End, Journal, Space, Terms};
+use crate::space::Space;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -36,9 +39,6 @@ pub const MAX_BATCH_RESULTS: usize = MAX_BATCH_REQUESTS * ROOM_PER_REQUEST + ROO
 /// A client's further requests in a batch are postponed once its large results have more bytes. The postponement
 /// arrives behind these results, so a burst of requests is spread over the time that reading them takes.
 const RESULTS_OF_CLIENT: usize = MAX_RESULT_BYTES;
-
-/// Bytes that a read may write before its writes go to the disk, although they will be thrown away.
-const UNMERGED_READ_BYTES: usize = 32 << 20;
 
 /// Bytes of an encoded [`Resolution`] without its results, and of an encoded result without its content.
 const BODY_BYTES: usize = 32 + 5;
@@ -260,51 +260,28 @@ impl<M: StateMachine> Service<M> {
         }
     }
 
-    /// What an operation of this client returns if it is executed in the current state, alone, and changes nothing.
-    /// None if it changes something or has no result. The state stays as it is, and `seq` is the last batch in it.
-    pub fn read_by(&self, client: ClientId, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
-        // The next epoch may have changed a closed state already.
-        if self.is_closed {
-            return None;
-        }
+    /// Begins reads of this client in the current state, whose last batch is `seq`.
+    pub fn reading(&self, client: ClientId, seq: Seq) -> Reading<M> {
         let allowed = match self.access(client) {
-            Access::Granted(allowed) => allowed,
-            Access::Unknown | Access::Revoked => return None,
+            // The next epoch may have changed a closed state already.
+            Access::Granted(_) if self.is_closed => None,
+            Access::Granted(allowed) => Some(allowed),
+            Access::Unknown | Access::Revoked => None,
         };
-        self.read(Reader { client, allowed, work: u64::MAX }, seq, operation, apply)
+        Reading::new(self.clone(), client, seq, allowed, u64::MAX)
+    }
+
+    /// The result of a single [read](Reading::read).
+    pub fn read_by(&self, client: ClientId, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
+        self.reading(client, seq).read(operation, apply)
     }
 
     /// Executes a read for somebody who holds the whole state, as in a snapshot. The client may read all keys, and the
     /// work of the read delays no batch.
     pub fn inspect(&self, client: ClientId, seq: Seq, operation: &Bytes) -> Option<Bytes> {
-        let reader = Reader { client, allowed: Allowed::default(), work: 0 };
-        self.read(reader, seq, operation, &mut |machine, space, context, operation| {
-            Some(machine.apply(space, context, operation))
-        })
-    }
-
-    fn read(&self, reader: Reader, seq: Seq, operation: &Bytes, apply: &mut Apply<'_, M>) -> Option<Bytes> {
-        let Reader { client, allowed: Allowed { rights, privilege }, work } = reader;
-        if let Some(result) = self.authority.as_ref().and_then(|it| it.read(&self.map, client, operation)) {
-            return Some(result);
-        }
-        // The operation runs on a copy, so that a write has no effect. Its journal tells whether there was one.
-        let mut map = self.map.clone();
-        let mut journal = Journal::default();
-        map.postpone_merge(UNMERGED_READ_BYTES);
-        let context = Context { client, seq, index: 0, room: MAX_RESULT_BYTES - BODY_BYTES - RESULT_BYTES };
-        let mut recorder = self.recorder(client, Digest::ZERO);
-        let terms = Terms { rules: self.rules(), rights, privilege, ..Terms::default() };
-        let mut space = Space::journaled(&mut map, &mut journal).on_terms(terms).recorded_by(recorder.as_mut());
-        space.count_work(work);
-        let result = apply(&self.machine, &mut space, &context, operation);
-        let end = space.end();
-        let changes_nothing = !journal.keep() || end == End::Aborted;
-        // The result of a write would describe a state that is thrown away. Without a result the client has it ordered.
-        if !changes_nothing || end == End::Refused {
-            return None;
-        }
-        result.filter(|result| result.len() <= context.room)
+        let mut reading = Reading::new(self.clone(), client, seq, Some(Allowed::default()), 0);
+        reading
+            .read(operation, &mut |machine, space, context, operation| Some(machine.apply(space, context, operation)))
     }
 
     /// The current state, in O(1): it is hashed only when somebody needs a digest. The service can go on.
@@ -358,14 +335,6 @@ impl<M: StateMachine> Service<M> {
     pub fn machine(&self) -> &Arc<M> {
         &self.machine
     }
-}
-
-/// For whom a read is executed.
-struct Reader {
-    client: ClientId,
-    allowed: Allowed,
-    /// The [work](Space::work) that counts as done already.
-    work: u64,
 }
 
 impl<M> Clone for Service<M> {

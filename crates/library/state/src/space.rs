@@ -13,10 +13,12 @@ pub use terms::Terms;
 use crate::map::stored::InStore;
 use crate::map::{Entries, Entry, MAX_KEY_BYTES, MapError, MerkleMap};
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 use bytes::Bytes;
+use core::any::Any;
 use journal::Write;
+use smallvec::SmallVec;
 use synod_governance::audit::{Log, Recorder};
 use synod_governance::{Rights, SystemTables};
 use synod_kernel::rulebook::SpentBudgets;
@@ -26,6 +28,9 @@ const SERVICE: u8 = 1;
 
 /// Bytes of a key in a [`Space`], at most.
 pub const MAX_SPACE_KEY_BYTES: usize = MAX_KEY_BYTES - 1;
+
+/// A key that is being put together. It needs no memory of its own unless it is long.
+pub type Key = SmallVec<[u8; 64]>;
 
 /// What an entry counts in [`Space::growth`] besides its key and its value.
 const ENTRY_BYTES: usize = 64;
@@ -179,6 +184,19 @@ impl<'a> Space<'a> {
         self.terms.rights.as_ref().is_some_and(|rights| !rights.may_read_all() || self.has_written())
     }
 
+    /// Takes what the service has [left](Space::leave_memo) here, if it is still true.
+    pub fn take_memo<T: Any>(&mut self) -> Option<Box<T>> {
+        self.journal.as_mut()?.memo.take()?.downcast().ok()
+    }
+
+    /// Leaves what the service has decoded for the next operation of the same request or query. The memo is dropped as
+    /// soon as anything is written or undone, so whoever takes it finds the state for which it was left.
+    pub fn leave_memo<T: Any + Send + Sync>(&mut self, memo: Box<T>) {
+        if let Some(journal) = &mut self.journal {
+            journal.memo = Some(memo);
+        }
+    }
+
     /// The value of `key`. If the state is on disk, the value stays in memory until the next write or the end of the
     /// operation.
     pub fn get(&self, key: &[u8]) -> Option<&Bytes> {
@@ -290,13 +308,13 @@ impl<'a> Space<'a> {
         from: &[u8],
         to: Option<&[u8]>,
     ) -> impl Iterator<Item = (&'s [u8], &'s Bytes)> + use<'s, 'a> {
-        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), map_key);
+        let end = to.map_or_else(|| Key::from_slice(&[SERVICE + 1]), map_key);
         self.map.range(&map_key(from), Some(&end)).map(|(key, value)| (&key[1..], value))
     }
 
     /// The entries of a key range, each of which stays in memory only as long as the caller keeps it.
     pub fn scan(&self, from: &[u8], to: Option<&[u8]>) -> Entries<'_> {
-        let end = to.map_or_else(|| Vec::from([SERVICE + 1]), map_key);
+        let end = to.map_or_else(|| Key::from_slice(&[SERVICE + 1]), map_key);
         self.map.scan(&map_key(from), Some(&end)).without_prefix(1)
     }
 
@@ -356,6 +374,7 @@ impl<'a> Space<'a> {
             self.growth = growth;
             if let Some(journal) = &mut self.journal {
                 journal.checksum = checksum;
+                journal.memo = None;
             }
         }
         result
@@ -401,8 +420,8 @@ pub fn service_key(key: &[u8]) -> Option<&[u8]> {
 }
 
 /// The key in the map that belongs to a key of the service.
-pub fn map_key(key: &[u8]) -> Vec<u8> {
-    let mut placed = Vec::with_capacity(key.len() + 1);
+pub fn map_key(key: &[u8]) -> Key {
+    let mut placed = Key::with_capacity(key.len() + 1);
     placed.push(SERVICE);
     placed.extend_from_slice(key);
     placed

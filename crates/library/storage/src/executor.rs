@@ -31,7 +31,7 @@ use crate::records::{ReadGuard, RecordStore};
 use crate::{Disk, Identity, RECORDS_PREFIX, try_read};
 use bytes::Bytes;
 use incoming::{Donors, Incoming, WantedCheckpoint};
-pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
+pub use panics::{ServicePanic, is_service_panic, migrate, panic_message, read, read_next, survive};
 use purge::Purges;
 pub use purge::{Erasing, RESERVE_FILE, is_superseded};
 use saver::Purpose;

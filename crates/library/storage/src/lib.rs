@@ -20,7 +20,7 @@ mod tag;
 
 pub use executor::{CHUNK_BYTES, Executor, ExecutorError, Opened, Performed, Save, Saved, Saver, SerialExecutor};
 pub use executor::{Erasing, RESERVE_FILE, is_superseded};
-pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read, survive};
+pub use executor::{ServicePanic, is_service_panic, migrate, panic_message, read, read_next, survive};
 pub use identity::Identity;
 pub use inspection::{Damage, Inspected, Inspector};
 pub use records::{RECORDS_PREFIX, StateOptions, scratch_map, try_read};

@@ -4,7 +4,6 @@
 
 use crate::operation::Position;
 use crate::tables::{self, DELETED, KEYS, LEASES, OWNERS};
-use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::plain;
 use synod_state::map::Excerpt;
@@ -13,8 +12,8 @@ use synod_state::{map_key, service_key};
 /// The current keys with their values, the leases, the users and roles, the encrypted prefixes, and the clients. It
 /// lacks replaced values, deleted keys, the audit log and the sessions.
 pub fn current_state() -> Excerpt {
-    let totals_and_keys = (map_key(&[]), map_key(&[DELETED]));
-    let leases_and_users = (map_key(&[LEASES]), map_key(&[OWNERS]));
+    let totals_and_keys = (map_key(&[]).into_vec(), map_key(&[DELETED]).into_vec());
+    let leases_and_users = (map_key(&[LEASES]).into_vec(), map_key(&[OWNERS]).into_vec());
     Excerpt::new([synod_governance::range_for_restore(), totals_and_keys, leases_and_users], latest_change)
 }
 
@@ -22,8 +21,9 @@ pub fn current_state() -> Excerpt {
 fn latest_change(key: &[u8], value: &Bytes) -> Option<Bytes> {
     let [KEYS, ..] = service_key(key)? else { return None };
     // A malformed position refers to a key that no state has, so that the backup is refused.
-    let change = plain::decode::<Position>(value.clone()).map_or_else(|_| Vec::from([tables::CHANGES]), tables::change);
-    Some(map_key(&change).into())
+    let position = plain::decode::<Position>(value.clone());
+    let change = position.map_or_else(|_| tables::entry(tables::CHANGES, &[]), tables::change);
+    Some(Bytes::copy_from_slice(&map_key(&change)))
 }
 
 #[cfg(test)]

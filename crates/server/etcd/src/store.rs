@@ -66,7 +66,7 @@ use crate::number::Revision;
 use crate::operation::{Operation, Position};
 use crate::padding;
 use crate::request::{Caller, Request};
-use crate::tables::{Party, Tables};
+use crate::tables::{Opened, Tables};
 use alloc::collections::BTreeSet;
 use allowance::{Allowance, CHANGE, READ_BYTES};
 use bytes::Bytes;
@@ -125,21 +125,23 @@ impl EtcdStore {
     }
 
     /// The rules that hold now. An earlier operation of the same batch may have raised the level.
-    fn rules(&self, space: &Space<'_>) -> Rulebook {
-        space.terms().rules.at_level(self.levels.of(space).number)
+    fn rules(&self, space: &mut Space<'_>) -> Rulebook {
+        Opened::with(space, |opened, space| {
+            *opened.settings.rules.get_or_insert_with(|| space.terms().rules.at_level(self.levels.of(space).number))
+        })
     }
 
     /// What the sender of an operation may do, or why it may not send that operation at all.
     fn sender<'r>(
         &self,
-        space: &Space<'_>,
+        space: &mut Space<'_>,
         rules: Rulebook,
         context: &Context,
         rights: Option<&'r Rights>,
         operation: &Bytes,
     ) -> Result<Sender<'r>, Error> {
         if !self.voters.clients.contains(&context.client) {
-            let restricted = rights.map(|rights| Restricted::new(context.client, rights));
+            let restricted = rights.map(|rights| Restricted::new(space, context.client, rights));
             return Ok(Sender { restricted, capacity: context.room });
         }
         // The client of a replica has no rights, and its job does not depend on any.
@@ -435,8 +437,6 @@ struct Store<'s, 'a> {
     /// What searches for earlier values and sorts have read, in keys that are looked at. It is not in `visits` yet.
     searched: Cell<usize>,
     rebuilt: RefCell<Rebuilt>,
-    /// The party that was looked up last, with its number. Most operations meet only one.
-    last_party: Cell<Option<(u64, Party)>>,
 }
 
 impl<'s, 'a> Store<'s, 'a> {
@@ -453,7 +453,6 @@ impl<'s, 'a> Store<'s, 'a> {
             quota,
             searched: Cell::new(0),
             rebuilt: RefCell::default(),
-            last_party: Cell::new(None),
         }
     }
 

@@ -42,9 +42,11 @@
 //! that they are in order.
 
 mod change;
+mod opened;
 mod value;
 
 pub(crate) use change::{Act, Author, Cause, Change, Layout, LegacyLayout, Signer, SkipLink};
+pub(crate) use opened::{KnownUser, Opened, Settings};
 pub(crate) use value::{StoredKeyValue, StoredValue};
 
 use crate::auth::{Permission, read_names, write_names};
@@ -52,15 +54,17 @@ use crate::number::{AuthRevision, LeaseId, Renewal, Revision, Seconds};
 use crate::operation::Position;
 use crate::{MAX_PASSWORD_BYTES, MAX_ROLE_PERMISSIONS};
 use alloc::borrow::Cow;
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::borrow::Borrow;
+use core::cell::{RefCell, RefMut};
 use synod_governance::audit::Recorder;
 use synod_kernel::plain;
 use synod_kernel::{ClientId, Decode, Digest, Encode, Malformed, Reader, Writer, wire};
 use synod_state::map::{Entries, MAX_VALUE_BYTES};
-use synod_state::{MAX_SPACE_KEY_BYTES, Space};
+use synod_state::{Key, MAX_SPACE_KEY_BYTES, Space};
 
 pub(crate) const TOTALS: u8 = 0;
 pub(crate) const KEYS: u8 = 1;
@@ -250,8 +254,8 @@ pub(crate) fn read<T: Decode>(bytes: impl Borrow<Bytes>) -> T {
 }
 
 /// A key of the space: the byte of its table and what follows.
-pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
-    let mut key = Vec::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
+pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Key {
+    let mut key = Key::with_capacity(1 + parts.iter().map(|part| part.len()).sum::<usize>());
     key.push(table);
     for part in parts {
         key.extend_from_slice(part);
@@ -260,12 +264,12 @@ pub(crate) fn entry(table: u8, parts: &[&[u8]]) -> Vec<u8> {
 }
 
 /// The entry of the change at a position.
-pub(crate) fn change(position: Position) -> Vec<u8> {
+pub(crate) fn change(position: Position) -> Key {
     at(CHANGES, position)
 }
 
 /// The entry for a position in a table that is in the order of the changes.
-pub(crate) fn at(table: u8, position: Position) -> Vec<u8> {
+pub(crate) fn at(table: u8, position: Position) -> Key {
     entry(table, &[&position.revision.get().to_be_bytes(), &position.index.to_be_bytes()])
 }
 
@@ -276,7 +280,7 @@ pub(crate) fn changed_at(entry: &[u8]) -> Position {
     Position { revision: Revision::new(revision), index: u32::from_be_bytes(index.try_into().expect("written so")) }
 }
 
-pub(crate) fn lease(id: LeaseId) -> Vec<u8> {
+pub(crate) fn lease(id: LeaseId) -> Key {
     entry(LEASES, &[&id.get().to_be_bytes()])
 }
 
@@ -285,23 +289,23 @@ pub(crate) fn lease_in(entry: &[u8]) -> LeaseId {
     LeaseId::new(i64::from_be_bytes(*entry.last_chunk().expect("it was written so")))
 }
 
-pub(crate) fn grantee(id: LeaseId) -> Vec<u8> {
+pub(crate) fn grantee(id: LeaseId) -> Key {
     entry(GRANTEES, &[&id.get().to_be_bytes()])
 }
 
-pub(crate) fn holder(id: LeaseId) -> Vec<u8> {
+pub(crate) fn holder(id: LeaseId) -> Key {
     entry(HOLDERS, &[&id.get().to_be_bytes()])
 }
 
-pub(crate) fn owner(id: LeaseId) -> Vec<u8> {
+pub(crate) fn owner(id: LeaseId) -> Key {
     entry(OWNERS, &[&id.get().to_be_bytes()])
 }
 
-pub(crate) fn lease_key(id: LeaseId, key: &[u8]) -> Vec<u8> {
+pub(crate) fn lease_key(id: LeaseId, key: &[u8]) -> Key {
     entry(LEASE_KEYS, &[&id.get().to_be_bytes(), key])
 }
 
-pub(crate) fn renewal(renewal: Renewal) -> Vec<u8> {
+pub(crate) fn renewal(renewal: Renewal) -> Key {
     entry(RENEWALS, &[&renewal.get().to_be_bytes()])
 }
 
@@ -310,20 +314,38 @@ pub(crate) struct Tables<'s, 'a> {
     space: &'s mut Space<'a>,
     before: Totals,
     pub(crate) totals: Totals,
+    opened: RefCell<Box<Opened>>,
 }
 
 impl<'s, 'a> Tables<'s, 'a> {
     pub(crate) fn open(space: &'s mut Space<'a>) -> Self {
-        let totals = space.value(&[TOTALS]).map_or(Totals::EMPTY, read);
-        Self { space, before: totals, totals }
+        let opened = Opened::take(space);
+        let totals = opened.totals.unwrap_or_else(|| space.value(&[TOTALS]).map_or(Totals::EMPTY, read));
+        Self { space, before: totals, totals, opened: RefCell::new(opened) }
     }
 
-    /// Writes the totals if they have changed.
+    /// Writes the totals if they have changed, and leaves what was decoded to the next operation.
     pub(crate) fn close(self) {
+        let mut opened = self.opened.into_inner();
         // A read must not write anything, or the replicas could not answer it without ordering it.
         if self.totals != self.before {
-            self.space.set(&[TOTALS], &self.totals.to_bytes());
+            self.space.set(&[TOTALS], opened.scratch.rewrite(&self.totals));
         }
+        opened.totals = Some(self.totals);
+        self.space.leave_memo(opened);
+    }
+
+    /// The settings that are decoded already.
+    pub(crate) fn settings(&self) -> RefMut<'_, Settings> {
+        RefMut::map(self.opened.borrow_mut(), |opened| &mut opened.settings)
+    }
+
+    /// One of the settings, which is decoded now if no earlier operation has needed it.
+    pub(crate) fn setting<T: Copy>(&self, field: fn(&mut Settings) -> &mut Option<T>, decode: impl FnOnce() -> T) -> T {
+        let known = *field(&mut self.settings());
+        let value = known.unwrap_or_else(decode);
+        *field(&mut self.settings()) = Some(value);
+        value
     }
 
     /// The space, for what it knows of clients.
@@ -363,9 +385,20 @@ impl<'s, 'a> Tables<'s, 'a> {
     }
 
     pub(crate) fn set(&mut self, key: &[u8], value: &[u8]) {
+        self.opened.get_mut().note_write(key[0]);
         let replaced = self.space.insert(key, value).expect("parsed operations keep the limits of the space");
         self.totals.bytes += size(key, value);
         self.totals.bytes -= replaced.map_or(0, |replaced| size(key, &replaced));
+    }
+
+    /// Sets an entry to the encoding of a value, and returns its [`size`].
+    pub(crate) fn write(&mut self, key: &[u8], value: &impl Encode) -> u64 {
+        let mut scratch = core::mem::take(&mut self.opened.get_mut().scratch);
+        let encoded = scratch.rewrite(value);
+        self.set(key, encoded);
+        let bytes = size(key, encoded);
+        self.opened.get_mut().scratch = scratch;
+        bytes
     }
 
     pub(crate) fn remove(&mut self, key: &[u8]) {
@@ -375,6 +408,7 @@ impl<'s, 'a> Tables<'s, 'a> {
     /// Removes an entry, and returns its value.
     pub(crate) fn take(&mut self, key: &[u8]) -> Option<Bytes> {
         let removed = self.space.remove(key)?;
+        self.opened.get_mut().note_write(key[0]);
         self.totals.bytes -= size(key, &removed);
         Some(removed)
     }

@@ -6,6 +6,7 @@ mod calls;
 mod capacity;
 mod cluster;
 mod compaction;
+mod costs;
 mod crowd;
 mod encryption;
 mod endpoints;

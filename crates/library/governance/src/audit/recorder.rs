@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::descriptor::{Budget, ClientEntry, Retention, Rights};
 use synod_kernel::rulebook::{Charging, Steps};
-use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq};
+use synod_kernel::{ClientId, Digest, Encode, RequestKey, Seq, Writer};
 use synod_map::MerkleMap;
 use writing::Written;
 
@@ -106,6 +106,8 @@ pub struct Recorder {
     kept: Notes,
     /// The batch and the request, if records may be written before the request ends.
     request: Option<OrderedRequest>,
+    /// Where entries are encoded to be measured.
+    scratch: Writer,
 }
 
 /// The budget of a client with these rights.
@@ -164,6 +166,7 @@ impl Authority {
             current: Notes::default(),
             kept: Notes::default(),
             request: None,
+            scratch: Writer::default(),
         })
     }
 }
@@ -292,7 +295,7 @@ impl Recorder {
         // The user is the sender's claim, which says nothing about another client.
         let user = if cause.is_none() { self.user(&event) } else { None };
         let entry = Entry { revision, cause, user, event };
-        let bytes = entry.to_bytes().len();
+        let bytes = self.scratch.rewrite(&entry).len();
         if self.tariff.charges(&entry) && on_behalf_of.is_none() {
             self.current.entry_bytes += bytes;
         }
@@ -368,15 +371,30 @@ impl Recorder {
         self.discard();
     }
 
+    /// Whether the recorder will be as it was made, once the current operation is [discarded](Self::discard). It must
+    /// not have kept an operation.
+    pub fn is_unused(&self) -> bool {
+        self.salts == 0 && self.current.entries.is_empty()
+    }
+
     /// An operation has ended, and is undone.
     pub fn discard(&mut self) {
-        self.current = Notes::default();
+        self.current.clear();
         self.user = None;
         self.is_described = false;
     }
 }
 
 impl Notes {
+    /// Forgets all notes, and keeps their memory for the next operation.
+    fn clear(&mut self) {
+        let Self { mut entries, mut charges, .. } = core::mem::take(self);
+        entries.clear();
+        // `clear` would free the memory.
+        while charges.pop_last().is_some() {}
+        *self = Self { entries, charges, ..Self::default() };
+    }
+
     /// Adds the notes of a later operation.
     fn absorb(&mut self, later: &mut Self) {
         // An operation that has written early has taken over the entries and displacements of those before it.

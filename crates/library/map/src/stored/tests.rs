@@ -393,21 +393,6 @@ fn a_lost_record_fails_its_reads_and_only_its_range_is_fetched() {
 }
 
 #[test]
-fn a_short_or_absent_setting_is_read_once_from_each_base() {
-    let store = MemoryStore::new(64, 1 << 20);
-    let mut map = store.holding(&scattered(100));
-    for (value, is_kept) in [(None, true), (Some(&[1][..]), true), (Some(&[2; 2000]), false), (Some(&[]), true)] {
-        value.into_iter().for_each(|value| drop(map.insert(&[1, 12], value).unwrap()));
-        map.merge().unwrap();
-        let [first, second] = [(); 2].map(|()| {
-            assert_eq!(map.get(&[1, 12]).map(Bytes::as_ref), value);
-            store.state().reads
-        });
-        assert_eq!(first == second, is_kept);
-    }
-}
-
-#[test]
 fn values_have_the_same_proof_as_in_memory() {
     for content in [scattered(400), nested(60)] {
         let stored = MemoryStore::new(200, 1 << 20).holding(&content).seal();

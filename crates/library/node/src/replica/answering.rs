@@ -17,7 +17,7 @@ use synod_kernel::request::MAX_RESULT_BYTES;
 use synod_state::map::stored::InStore;
 use synod_state::query::waiting::Waiting;
 use synod_state::query::{SHORT_RESULT, Seen, Shown};
-use synod_state::{Service, StateMachine};
+use synod_state::{Reading, Service, StateMachine};
 use synod_storage::checkpoint::CheckpointError;
 use synod_storage::try_read;
 
@@ -50,7 +50,7 @@ pub(super) struct Answering<M> {
 struct Ready<M> {
     question: PendingRead,
     seq: Seq,
-    state: Service<M>,
+    reading: Reading<M>,
     results: Vec<Shown>,
     /// Bytes that further results may have.
     bytes_left: usize,
@@ -105,7 +105,7 @@ impl<M: StateMachine> Answering<M> {
         }
         for (question, state) in self.waiting.take_ready(self.queries.shown(true), self.queries.now()) {
             match state {
-                Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, state)),
+                Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, &state)),
                 None => question.answer(None),
             }
         }
@@ -160,9 +160,10 @@ impl<M: StateMachine> Answering<M> {
 }
 
 impl<M: StateMachine> Ready<M> {
-    fn new(question: PendingRead, seq: Seq, state: Service<M>) -> Self {
+    fn new(question: PendingRead, seq: Seq, state: &Service<M>) -> Self {
         let bytes_left = MAX_RESULT_BYTES - RESULT_BYTES * question.query.operations.len();
-        Self { question, seq, state, results: Vec::new(), bytes_left, effort: Duration::ZERO }
+        let reading = state.reading(question.client, seq);
+        Self { question, seq, reading, results: Vec::new(), bytes_left, effort: Duration::ZERO }
     }
 
     /// Executes some operations. Returns whether they were the last ones.
@@ -175,7 +176,7 @@ impl<M: StateMachine> Ready<M> {
                 return false;
             }
             let is_within = self.bytes_left > 0 && self.effort < EFFORT_MAX;
-            let result = is_within.then(|| privacy.read(&self.state, self.question.client, self.seq, operation));
+            let result = is_within.then(|| privacy.read(&mut self.reading, operation));
             let shown = result.flatten().map_or(Shown::Nothing, |result| self.show(result));
             self.results.push(shown);
         }

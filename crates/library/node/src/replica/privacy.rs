@@ -11,10 +11,10 @@ use super::member::Services;
 use bytes::Bytes;
 use synod_governance::audit::AuditQuestion;
 use synod_governance::{Denial, SystemAnswer, SystemOperation};
+use synod_kernel::Request;
 use synod_kernel::descriptor::Cluster;
-use synod_kernel::{ClientId, Request, Seq};
 use synod_net::transport::PeerDirectory;
-use synod_state::{Service, StateMachine};
+use synod_state::{Reading, StateMachine};
 
 /// Who gets the records of the audit log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,17 +38,11 @@ impl Privacy {
         !is_private || directory.may_see_calls(request.key().client)
     }
 
-    /// The result of a read that is not ordered, in a state whose last batch is `seq`.
-    pub(super) fn read<M: StateMachine>(
-        self,
-        state: &Service<M>,
-        client: ClientId,
-        seq: Seq,
-        operation: &Bytes,
-    ) -> Option<Bytes> {
-        let result = synod_storage::read(state, client, seq, operation)?;
+    /// The result of a read that is not ordered.
+    pub(super) fn read<M: StateMachine>(self, reading: &mut Reading<M>, operation: &Bytes) -> Option<Bytes> {
+        let result = synod_storage::read_next(reading, operation)?;
         // The state decides here, and not the directory, so that all replicas give the same result for one batch.
-        if self.covers(operation) && !state.may_see_calls(client) {
+        if self.covers(operation) && !reading.may_see_calls() {
             return Some(SystemAnswer::Denied(Denial::NoAuditor).encoded());
         }
         Some(result)

@@ -77,6 +77,8 @@ impl<M: StateMachine> Service<M> {
         // The rights are looked up for each request, because an earlier one of the same batch may have changed them.
         let (verdict, allowed) = self.check(request);
         batch.allowed = allowed;
+        // The memo may be about the last request's client, and governance writes without the journal.
+        batch.journal.memo = None;
         let (fate, execution) = match verdict {
             Verdict::Execute(slot) => {
                 // System operations come first and are never postponed. Their answers fit into the room of every

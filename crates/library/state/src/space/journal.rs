@@ -2,10 +2,12 @@
 
 mod legacy;
 
+use super::Key;
 use crate::map::MerkleMap;
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
 use bytes::Bytes;
+use core::any::Any;
 use twox_hash::XxHash3_64;
 
 /// Keys whose values a [`Journal`] records, at most.
@@ -30,7 +32,7 @@ enum Before {
 #[derive(Debug, Default)]
 pub(crate) struct Journal {
     /// The keys that the operation has written to, with the values that they had before.
-    before: BTreeMap<Vec<u8>, Before>,
+    before: BTreeMap<Key, Before>,
     held_bytes: usize,
     /// The map as it was when the operation went on beyond [`JOURNAL_ENTRIES`] or [`JOURNAL_BYTES`], or when it first
     /// had records of the audit log written.
@@ -40,11 +42,13 @@ pub(crate) struct Journal {
     /// The checksums of the entries that were written, less those of the entries that they have replaced. So it depends
     /// only on what has changed in the end. None unless the caller has set it to 0 before the operation.
     pub(crate) checksum: Option<u64>,
+    /// What the service has [left](super::Space::leave_memo) since the last write.
+    pub(crate) memo: Option<Box<dyn Any + Send + Sync>>,
 }
 
 /// One write to a key of the map.
 pub(super) struct Write<'a> {
-    pub(super) key: Vec<u8>,
+    pub(super) key: Key,
     pub(super) before: Option<&'a Bytes>,
     pub(super) after: Option<&'a [u8]>,
 }
@@ -57,6 +61,7 @@ impl Journal {
             self.copy = Some(map.clone());
         }
         self.is_writing = true;
+        self.memo = None;
     }
 
     /// Notes that a write is complete. `write` is `None` if the write was refused, or has found nothing to remove.
@@ -102,6 +107,7 @@ impl Journal {
             *map = copy;
         }
         self.held_bytes = 0;
+        self.memo = None;
         for (key, before) in core::mem::take(&mut self.before) {
             match before {
                 Before::Held(Some(value)) => drop(map.insert(&key, &value).expect("the map has held this entry")),

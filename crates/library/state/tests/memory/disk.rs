@@ -15,6 +15,8 @@ pub(crate) struct Disk {
     peak_bytes: AtomicUsize,
     /// The bytes of all records that were read.
     pub(crate) read_bytes: AtomicUsize,
+    /// How often a key was searched for in the records.
+    pub(crate) look_ups: AtomicUsize,
 }
 
 /// A record that was read.
@@ -62,6 +64,11 @@ impl Store for Disk {
         self.read_bytes.fetch_add(record.len(), Relaxed);
         self.peak_bytes.fetch_max(self.held_bytes.fetch_add(record.len(), Relaxed) + record.len(), Relaxed);
         Some(Bytes::from_owner(Held { record, held_bytes: self.held_bytes.clone() }))
+    }
+
+    fn look_up(&self, _: &Digest, _: &[u8], search: &dyn Fn() -> Option<Bytes>) -> Option<Bytes> {
+        self.look_ups.fetch_add(1, Relaxed);
+        search()
     }
 
     fn fail(&self, pointer: &Pointer) -> ! {

@@ -20,7 +20,7 @@ use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
 use synod_kernel::descriptor::ServiceName;
 use synod_kernel::process::Executed;
 use synod_kernel::{Batch, ClientId, Seq};
-use synod_state::{Apply, Context, Service, Space, StateMachine};
+use synod_state::{Apply, Context, Reading, Service, Space, StateMachine};
 
 /// Characters of a panic's message that are kept, at most, because it may quote what a client has sent.
 const MESSAGE_MAX: usize = 500;
@@ -122,9 +122,12 @@ pub fn survive<T>(work: impl FnOnce() -> T) -> Option<T> {
 /// What an operation of this client returns in the state of the service, whose last batch is `seq`, if it changes
 /// nothing. None if it does, has no result, or panics.
 pub fn read<M: StateMachine>(service: &Service<M>, client: ClientId, seq: Seq, operation: &Bytes) -> Option<Bytes> {
-    service.read_by(client, seq, operation, &mut |machine, space, context, operation| {
-        apply(machine, space, context, operation).ok()
-    })
+    read_next(&mut service.reading(client, seq), operation)
+}
+
+/// The same for one of several operations of a client.
+pub fn read_next<M: StateMachine>(reading: &mut Reading<M>, operation: &Bytes) -> Option<Bytes> {
+    reading.read(operation, &mut |machine, space, context, operation| apply(machine, space, context, operation).ok())
 }
 
 /// Applies an operation, or describes its panic, with a count of 0.

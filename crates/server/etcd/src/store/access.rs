@@ -13,13 +13,15 @@ use crate::operation::{DeleteRangeRequest, Operation, PutRequest, RequestOp, Txn
 use crate::range::{KeyRange, Ranges};
 use crate::request::Caller;
 use crate::rights::KeyRights;
-use crate::tables::User;
+use crate::tables::{KnownUser, User};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 impl Store<'_, '_> {
     /// Checks that a caller may have an operation carried out.
     pub(super) fn authorize(&mut self, caller: &Caller, operation: &Operation) -> Result<(), Error> {
-        if !self.auth().enabled || *operation == Operation::Status {
+        let is_enabled = self.tables.setting(|settings| &mut settings.is_auth_enabled, || self.auth().enabled);
+        if !is_enabled || *operation == Operation::Status {
             return Ok(());
         }
         let (name, login) = match caller {
@@ -27,11 +29,12 @@ impl Store<'_, '_> {
             Caller::Unproven => return Err(Error::InvalidAuthToken),
             Caller::User { name, login } => (name, *login),
         };
-        let user = match (self.user(name), login) {
+        let known = self.known_user(name);
+        let KnownUser { user, keys, .. } = match (known.as_deref(), login) {
             // A login counts only until the password is changed.
-            (Some(user), Some(login)) if login >= user.since => user,
+            (Some(known), Some(login)) if login >= known.user.since => known,
             (Some(_) | None, Some(_)) => return Err(Error::InvalidAuthToken),
-            (Some(user), None) => user,
+            (Some(known), None) => known,
             (None, None) => return Err(Error::PermissionDenied),
         };
         if user.roles.iter().any(|role| role == ROOT) {
@@ -65,7 +68,7 @@ impl Store<'_, '_> {
             | Operation::Encryption(_)
             | Operation::Hash(_) => false,
         };
-        if is_allowed { self.allow_keys(&self.rights(&user), operation) } else { Err(Error::PermissionDenied) }
+        if is_allowed { self.allow_keys(keys, operation) } else { Err(Error::PermissionDenied) }
     }
 
     /// Checks the keys that an operation names, and the keys of the leases that it names.
@@ -109,8 +112,22 @@ impl Store<'_, '_> {
         }
     }
 
+    fn known_user(&self, name: &str) -> Option<Arc<KnownUser>> {
+        if let Some(last) = self.tables.settings().user.as_ref().filter(|last| last.name == name) {
+            return Some(last.clone());
+        }
+        let user = self.user(name)?;
+        let known = Arc::new(KnownUser { name: name.into(), keys: self.rights(&user), user });
+        self.tables.settings().user = Some(known.clone());
+        Some(known)
+    }
+
+    /// What the roles of a user allow. Nobody asks that of a user with the role root.
     fn rights(&self, user: &User) -> KeyRights {
         let mut rights = KeyRights::default();
+        if user.roles.iter().any(|role| role == ROOT) {
+            return rights;
+        }
         for permission in user.roles.iter().filter_map(|role| self.role(role)).flat_map(|role| role.permissions) {
             if permission.kind != PermissionKind::Write {
                 rights.read.add(&permission.range);

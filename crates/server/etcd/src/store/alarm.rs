@@ -83,7 +83,8 @@ impl Store<'_, '_> {
     }
 
     fn is_raised(&self, kind: AlarmKind) -> bool {
-        self.alarms().iter().any(|alarm| alarm.kind == kind)
+        let has_alarms = self.tables.setting(|settings| &mut settings.has_alarms, || !self.alarms().is_empty());
+        has_alarms && self.alarms().iter().any(|alarm| alarm.kind == kind)
     }
 
     fn alarms(&self) -> Vec<Alarm> {

@@ -73,8 +73,11 @@ impl Store<'_, '_> {
 
         let recorder = self.tables.recorder()?;
         let is_first_put = *kind == EventKind::Put && !recorder.has_put();
-        // The key of a deletion is a part of the replaced change, whose value it would keep in memory.
-        let key = Bytes::copy_from_slice(&kv.key);
+        let key = match (kind, occasion) {
+            (EventKind::Put, Occasion::Request | Occasion::KeepingLease) => kv.key.clone(),
+            // This key is a part of an earlier change, whose value it would keep in memory.
+            _ => Bytes::copy_from_slice(&kv.key),
+        };
         let mut salt = None;
         let event = if *kind == EventKind::Put {
             // The log has only a salted digest, so that an erasure of the value and its salt leaves no trace there.

@@ -43,10 +43,8 @@ impl Store<'_, '_> {
 
         let mut shrunk = old.change.clone();
         shrunk.kv.value = StoredValue::Delta { successor: position, delta: delta.into() };
-        let entry = tables::change(old.position);
-        let encoded = shrunk.to_bytes();
-        self.tables.set(&entry, &encoded);
-        Some(Stored { position: old.position, change: shrunk, bytes: tables::size(&entry, &encoded) })
+        let bytes = self.tables.write(&tables::change(old.position), &shrunk);
+        Some(Stored { position: old.position, change: shrunk, bytes })
     }
 
     /// Whether the values that would be rebuilt by way of a current put are small enough, together with its own.

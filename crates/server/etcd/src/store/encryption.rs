@@ -105,6 +105,10 @@ impl Store<'_, '_> {
             Encryption::Declared if !value.is_empty() => {}
             Encryption::Declared | Encryption::Legacy => return Ok(()),
         }
+        let has_rules = || self.tables.space().last(RULES, DECLARATIONS).is_some();
+        if !self.tables.setting(|settings| &mut settings.has_rules_of_encryption, has_rules) {
+            return Ok(());
+        }
         let mut looked_at = 0;
         let last_up_to = |bound: &[u8]| {
             let (_, rule) = self.tables.space().last(RULES, &[RULES, bound, &[0]].concat())?;

@@ -16,6 +16,7 @@ use alloc::borrow::Cow;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::{ClientId, Encode, wire};
+use synod_state::Key;
 
 /// What a gateway says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -67,14 +68,14 @@ wire!(enum GatewayRequest("request about gateways") {
 
 impl AnnouncedGateway {
     /// The entry of its hold, if it has one.
-    fn hold_entry(&self) -> Option<Vec<u8>> {
+    fn hold_entry(&self) -> Option<Key> {
         let Announcement { id, hold, .. } = self.announcement;
         let revision = hold?.get().max(0);
         Some(entry(HOLDS, &[&revision.to_be_bytes(), self.client.as_bytes(), &id.to_be_bytes()]))
     }
 }
 
-fn gateway_entry(client: ClientId, id: u64) -> Vec<u8> {
+fn gateway_entry(client: ClientId, id: u64) -> Key {
     entry(GATEWAYS, &[client.as_bytes(), &id.to_be_bytes()])
 }
 

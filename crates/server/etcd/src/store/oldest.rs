@@ -14,6 +14,7 @@ use crate::tables::{self, Change, OLDEST_DELETIONS, entry};
 use alloc::vec::Vec;
 use synod_kernel::rulebook::OldestEvents;
 use synod_kernel::{Encode, wire};
+use synod_state::Key;
 
 /// The revision whose deleted keys are kept.
 #[derive(Clone, Copy)]
@@ -27,7 +28,7 @@ struct Kept {
 
 wire!(struct Kept { revision, deletions, is_whole });
 
-fn deletion_entry(index: u32) -> Vec<u8> {
+fn deletion_entry(index: u32) -> Key {
     entry(OLDEST_DELETIONS, &[&index.to_be_bytes()])
 }
 
@@ -71,6 +72,9 @@ impl Store<'_, '_> {
 
     /// Removes at most `most` of the keys that need not be kept any more.
     pub(super) fn forget_kept_events(&mut self, most: usize) {
+        if !self.tables.setting(|settings| &mut settings.keeps_events, || self.kept().is_some()) {
+            return;
+        }
         let Some(kept) = self.kept() else { return };
         let is_oldest = kept.revision == self.tables.totals.compacted;
         // Each write removes more than it adds, so a store that fills up again never has all of both.

@@ -28,12 +28,13 @@ impl Store<'_, '_> {
 
     /// The client of a change, and the account that has paid for it.
     pub(super) fn party_of(&self, author: &Author) -> Party {
-        match (author.signer, self.last_party.get()) {
+        let last = self.tables.settings().party;
+        match (author.signer, last) {
             (Signer::Named(client), _) => Party { client, account: client },
             (Signer::Numbered(number), Some((known, party))) if number == known => party,
             (Signer::Numbered(number), _) => {
                 let party = tables::read(self.tables.get(&party_entry(number)).expect("a party keeps its number"));
-                self.last_party.set(Some((number, party)));
+                self.tables.settings().party = Some((number, party));
                 party
             }
         }
@@ -46,7 +47,7 @@ impl Store<'_, '_> {
 
     /// The number of a party, which is given now if the party has none.
     pub(super) fn number_of(&mut self, party: Party) -> u64 {
-        if let Some((number, known)) = self.last_party.get()
+        if let Some((number, known)) = self.tables.settings().party
             && known == party
         {
             return number;
@@ -63,7 +64,7 @@ impl Store<'_, '_> {
                 number
             }
         };
-        self.last_party.set(Some((number, party)));
+        self.tables.settings().party = Some((number, party));
         number
     }
 }

@@ -52,8 +52,9 @@ impl Store<'_, '_> {
 
     /// Begins the list at the first write under today's rules. So a store needs no migration, however old it is.
     pub(super) fn begin_listing_deletions(&mut self, first: Position) {
+        let is_listing = self.tables.setting(|settings| &mut settings.lists_deletions, || self.listed().is_some());
         match self.rules.deletions {
-            Deletions::Listed if self.listed().is_none() => {
+            Deletions::Listed if !is_listing => {
                 self.tables.set(&[RECENT], &Listed { first, count: 0 }.to_bytes());
             }
             Deletions::Listed | Deletions::Legacy => {}

@@ -16,22 +16,26 @@ use crate::number::LeaseId;
 use crate::operation::{Operation, RequestOp, TxnRequest};
 use crate::range::KeyRange;
 use crate::rights::KeyRights;
-use crate::tables::{self, Grantee};
+use crate::tables::{self, Grantee, Opened};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use synod_governance::Rights;
 use synod_kernel::rulebook::Leases;
 use synod_kernel::{ClientId, Digest, Encode};
+use synod_state::Space;
 
 /// A restricted client.
 pub(super) struct Restricted<'r> {
     client: ClientId,
     pub(super) rights: &'r Rights,
-    pub(super) keys: KeyRights,
+    pub(super) keys: Arc<KeyRights>,
 }
 
 impl<'r> Restricted<'r> {
-    pub(super) fn new(client: ClientId, rights: &'r Rights) -> Self {
-        Self { client, rights, keys: KeyRights::of(rights) }
+    pub(super) fn new(space: &mut Space<'_>, client: ClientId, rights: &'r Rights) -> Self {
+        let decode = || Arc::new(KeyRights::of(rights));
+        let keys = Opened::with(space, |opened, _| opened.client_keys.get_or_insert_with(decode).clone());
+        Self { client, rights, keys }
     }
 
     fn grantee(&self) -> Grantee {

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use synod_kernel::Encode;
 use synod_kernel::rulebook::UndoneRoles;
+use synod_state::Key;
 
 /// The maximum number of changes whose time has passed that one operation removes.
 const SWEPT: usize = 4;
@@ -68,7 +69,7 @@ fn has_root_role(user: &Bytes) -> bool {
     tables::read::<User>(user).roles.iter().any(|role| role == ROOT)
 }
 
-fn place(number: u64) -> Vec<u8> {
+fn place(number: u64) -> Key {
     entry(SETTINGS, &[&number.to_be_bytes()])
 }
 
@@ -109,6 +110,13 @@ impl Store<'_, '_> {
     /// Removes some changes whose time has passed. Returns whether there may be more.
     pub(super) fn sweep_settings(&mut self) -> bool {
         let Some(expired) = self.tables.recorder().map(|recorder| recorder.expired()) else { return false };
+        let find_oldest = || {
+            let (_, oldest) = self.tables.range(&[SETTINGS], &[SETTINGS + 1]).next()?;
+            Some(tables::read::<Setting>(oldest).record)
+        };
+        if self.tables.setting(|settings| &mut settings.oldest_setting, find_oldest).is_none_or(|it| it >= expired) {
+            return false;
+        }
         let mut due = Vec::new();
         for (key, value) in self.tables.range(&[SETTINGS], &[SETTINGS + 1]).take(SWEPT) {
             let refund = cost(&value);

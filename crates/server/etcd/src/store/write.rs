@@ -92,7 +92,7 @@ impl Store<'_, '_> {
         };
         // A key that comes back continues the chain of its changes from its deletion.
         let deletion = if old.is_none() { self.take_deletion(key) } else { None };
-        self.tables.set(&entry(KEYS, &[key]), &position.to_bytes());
+        self.tables.write(&entry(KEYS, &[key]), &position);
         let kv = KeyValue { key: key.clone(), create_revision, mod_revision: position.revision, version, value, lease };
         let change = Change {
             kind: EventKind::Put,
@@ -211,7 +211,9 @@ impl Store<'_, '_> {
         let entry = tables::change(position);
         match change.kind {
             // A put holds the key's current value, and becomes history only when it is replaced.
-            EventKind::Put => self.tables.set(&entry, &change.to_bytes()),
+            EventKind::Put => {
+                self.tables.write(&entry, &change);
+            }
             EventKind::Delete => self.as_history(|store| store.tables.set(&entry, &change.to_bytes())),
         }
         self.tables.relieve_recorder();

@@ -21,6 +21,7 @@ mod governed;
 mod joint;
 mod leases;
 mod memory;
+mod opened;
 mod promises;
 mod protections;
 mod quiet;

@@ -63,7 +63,7 @@ pub(super) struct Site {
 }
 
 impl Site {
-    fn start() -> Self {
+    pub(super) fn start() -> Self {
         Self::with(&DevOptions::on_free_ports(Protocol::Pbft, 4, 1).unwrap().unwrap())
     }
 
@@ -78,7 +78,7 @@ impl Site {
         self.folder.path().join("cluster").join(name)
     }
 
-    fn client(&self) -> ClientFolder {
+    pub(super) fn client(&self) -> ClientFolder {
         ClientFolder::open(&self.folder.path().join("cluster/client")).unwrap()
     }
 

@@ -4,7 +4,7 @@ use super::Served;
 use super::cluster::{Site, soon};
 use super::watches::{Watching, prefix};
 use crate::api::etcdserverpb as pb;
-use crate::{Backend, Cluster, Health};
+use crate::{Cluster, Health};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,7 +107,7 @@ async fn an_administrator_restricts_and_then_revokes_a_running_gateway() {
     watching.create(prefix("c", "d")).await;
     switch(&site, &administrator).await;
 
-    let (client, read) = (Backend::from(gateway.store.clone()).identity.client, vec!["a".into()]);
+    let (client, read) = (site.client().id(), vec!["a".into()]);
     let rights = Rights { write: read.clone(), read, ..Rights::default() };
     order(&administrator, SystemOperation::Grant { client, rights }).await;
     watching.ends_with_denial().await;

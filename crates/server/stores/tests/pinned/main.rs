@@ -11,7 +11,11 @@
 
 mod cluster;
 mod combinations;
+mod costs;
 mod dice;
+#[path = "../../../../library/state/tests/memory/disk.rs"]
+#[allow(dead_code, reason = "other crates use the rest")]
+mod disk;
 mod governance;
 mod operations;
 mod run;

@@ -4,7 +4,7 @@
 use super::*;
 use synod_governance::audit::Filter;
 use synod_kernel::signature::Author;
-use synod_kernel::{Digest, Domain, Epoch, Faults, Membership, RequestId, SessionId};
+use synod_kernel::{ClientId, Digest, Domain, Epoch, Faults, Membership, RequestId, SessionId};
 use synod_testkit::symbolic::Referee;
 
 /// Whether a request with these operations is taken from a client that may not see the calls of others.

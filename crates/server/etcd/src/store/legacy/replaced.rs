@@ -5,8 +5,8 @@ use crate::operation::Position;
 use crate::store::Store;
 use crate::store::versions::Superseded;
 use crate::tables::{self, Change, REPLACED, entry};
-use alloc::vec::Vec;
 use synod_kernel::{Digest, Encode};
+use synod_state::Key;
 
 /// The entries of what was written to a key and replaced, the latest first.
 pub(in crate::store) struct Replaced(Digest);
@@ -16,14 +16,14 @@ impl Replaced {
         Self(Digest::of("synod etcd key v1", key))
     }
 
-    fn at(&self, position: Position) -> Vec<u8> {
+    fn at(&self, position: Position) -> Key {
         let revision = (!position.revision.get()).to_be_bytes();
         let index = (!position.index).to_be_bytes();
         entry(REPLACED, &[self.0.as_bytes(), &revision, &index])
     }
 
     /// Behind all of them.
-    fn end(&self) -> Vec<u8> {
+    fn end(&self) -> Key {
         entry(REPLACED, &[self.0.as_bytes(), &[0xff; 13]])
     }
 
