@@ -66,7 +66,9 @@ impl<M: StateMachine> Reading<M> {
         let has_written = journal.keep();
         if result.is_some() && !has_written && recorder.as_ref().is_none_or(Recorder::is_unused) {
             map.unpin();
-            recorder.iter_mut().for_each(Recorder::discard);
+            if let Some(recorder) = recorder {
+                recorder.discard();
+            }
             self.scratch = Some(scratch);
         }
         // The result of a write would describe a state that is thrown away. Without a result the client has it ordered.

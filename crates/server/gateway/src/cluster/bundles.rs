@@ -85,7 +85,7 @@ impl Hindrances {
         match record.effect {
             // The replicas would drop the request, with all other operations in it.
             Effect::Grows if self.are_disks_full => Some(Error::NoSpace),
-            // The replicas would refuse a small write, too. But a thief with this key may use up what they take from it.
+            // The replicas would refuse a small write, too. But a thief with this key may use up what they take.
             Effect::Grows | Effect::Changes if self.is_suspended => Some(Error::PermissionDenied),
             Effect::Grows | Effect::Changes | Effect::Reads => None,
         }

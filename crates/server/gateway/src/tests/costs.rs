@@ -64,7 +64,7 @@ fn a_call_takes_few_allocations_on_its_way_to_the_store() {
         })
     });
     println!("{counts:.1?} allocations for a put and a get");
-    assert!(counts[0] < 30.0 && counts[1] < 30.0, "{counts:?}");
+    assert!(counts[0] < 21.0 && counts[1] < 21.0, "{counts:?}");
 }
 
 #[test]
@@ -80,6 +80,6 @@ fn a_put_takes_few_allocations_on_its_way_to_the_replicas() {
         assert!(join_all(calls).await.iter().all(|answer| matches!(answer, Ok(Answer::Put(_)))));
     });
     println!("{count:.1} allocations for a put");
-    assert!(count < 12.0, "{count}");
+    assert!(count < 9.0, "{count}");
     site.end();
 }

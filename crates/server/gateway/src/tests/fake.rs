@@ -121,8 +121,7 @@ impl<F: Fake> News for Parts<F> {
 
     fn wait(&self, _: Seq, quiet: u32) -> Answered<'_, ()> {
         let pause = Duration::from_millis(5 << quiet.min(4));
-        // sleep: the gateway polls a store that tells nothing.
-        self.0.news().unwrap_or_else(|| Box::pin(tokio::time::sleep(pause)))
+        self.0.news().unwrap_or_else(|| Box::pin(tokio::time::sleep(pause))) // sleep: such a store is polled.
     }
 }
 
