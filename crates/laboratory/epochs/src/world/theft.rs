@@ -12,7 +12,7 @@ use crate::service::store::{self, draw_lease};
 use bytes::Bytes;
 use synod_etcd::history::{HistoryRequest, Reach, Undo};
 use synod_etcd::{AuthRequest, Caller, DeleteRangeRequest, KeyRange, LeaseId, Operation, PutRequest, Request};
-use synod_etcd::{Revision, Seconds};
+use synod_etcd::{RangeRequest, RequestOp, Revision, Seconds, TxnRequest};
 use synod_governance::audit::OPERATORS;
 use synod_governance::{Action, BudgetChange, SystemOperation};
 use synod_kernel::Encode;
@@ -24,6 +24,8 @@ pub(super) const SHORT: usize = 20;
 pub(super) const LONG: usize = 1500;
 /// The tenant moves between accounts in one of so many seeds.
 const MOVING_SEEDS: u64 = 3;
+/// The thief sends transactions in one of so many seeds.
+const TRANSACTION_SEEDS: u64 = 5;
 const ROOT: &str = "root";
 
 /// How far the parties are.
@@ -180,7 +182,7 @@ impl World {
             6..=9 => vec![Operation::LeaseRevoke { id }, Operation::LeaseGrant { id, ttl: Seconds::new(10) }],
             10..=15 => vec![self.put(key, SHORT, id)],
             // It fills the store, and overwrites one key again and again to flush the evidence.
-            16 => (0..8).map(|at| self.put(format!("m{at}").into(), LONG, LeaseId::NONE)).collect(),
+            16 => self.fill_store(),
             17 => (0..12).map(|_| self.put(key.clone(), LONG, LeaseId::NONE)).collect(),
             18..=20 => vec![Operation::Auth(AuthRequest::UserAdd { name, password: Some(password) })],
             21..=23 => vec![Operation::Auth(AuthRequest::UserChangePassword { name, password })],
@@ -190,6 +192,19 @@ impl World {
             _ => vec![self.put(key, SHORT, LeaseId::NONE)],
         };
         self.call(THIEF, operations);
+    }
+
+    /// Long values for several keys. In some seeds a transaction comes first whose answer is too large. It is taken
+    /// back, and the puts must see nothing of it.
+    fn fill_store(&mut self) -> Vec<Operation> {
+        let mut operations: Vec<_> = (0..8).map(|at| self.put(format!("m{at}").into(), LONG, LeaseId::NONE)).collect();
+        if self.seed.is_multiple_of(TRANSACTION_SEEDS) {
+            let put = PutRequest { key: "v".into(), value: vec![0; 40_000].into(), ..PutRequest::default() };
+            let read = RequestOp::Range(RangeRequest { range: KeyRange::one("v"), ..RangeRequest::default() });
+            let success = std::iter::once(RequestOp::Put(put)).chain(std::iter::repeat_n(read, 120)).collect();
+            operations.insert(0, Operation::Txn(TxnRequest { success, ..TxnRequest::default() }));
+        }
+        operations
     }
 
     /// The thief attaches the keys of others to a lease, which may be a new one with the id of the tenant's. The tenant

@@ -1,7 +1,7 @@
 //! The real service once more, in memory and outside any replica, where it can be looked at between two operations.
 
 use super::Agreed;
-use crate::checker::{Violation, ensure, results_of};
+use crate::checker::{Verdict, Violation, ensure, results_of};
 use crate::plan::{ADMINISTRATOR, Plan, TENANT, client_id};
 use crate::service::Machine;
 use bytes::Bytes;
@@ -18,6 +18,8 @@ use synod_state::{Context, Service, Space, StateMachine};
 
 /// The first byte of the service's keys in the replicated map.
 const SERVICE: u8 = 1;
+/// The operations of one in so many batches are tried as a query, too.
+const QUERY_EVERY: u64 = 8;
 
 /// The service after the last batch, in the epoch that goes on from there.
 pub(super) struct Reference {
@@ -84,6 +86,8 @@ impl Reference {
         let before = self.service.seal();
         let mut senders = batch.requests().iter().zip(outcomes).flat_map(|(request, it)| senders(request, it));
         let mut apply = |machine: &Machine, space: &mut Space<'_>, context: &Context, operation: &Bytes| {
+            // Here each operation decodes all anew, so the replicas differ if they go by anything that is outdated.
+            space.leave_memo(Box::new(()));
             let result = machine.apply(space, context, operation);
             if is_etcd && let Some((request, author)) = senders.next() {
                 let contents = (!space.is_aborted()).then(|| Contents::of(space));
@@ -104,6 +108,9 @@ impl Reference {
             first.preview = preview(&service_of(plan, &self.cluster, before.to_map()), self.seq, undo, reach);
         }
         self.seq = seq;
+        if seq.get().is_multiple_of(QUERY_EVERY) {
+            self.check_query(&applied)?;
+        }
         self.roots.insert(seq, self.service.root());
         if self.service.is_closed()
             && let Some(switched) = self.service.system_tables().switched()
@@ -114,6 +121,19 @@ impl Reference {
             self.service = service_of(plan, &self.cluster, self.service.seal().to_map());
         }
         Ok(applied)
+    }
+
+    /// Each operation of a query gets the result that it would get alone, even after one that has tried to write.
+    fn check_query(&self, applied: &[Applied]) -> Verdict {
+        let Some(client) = applied.first().map(|first| first.author) else { return Ok(()) };
+        let status = Operation::Status.to_bytes().into();
+        let mut reading = self.service.reading(client, self.seq);
+        for operation in applied.iter().map(|it| &it.operation).chain([&status]) {
+            let in_query = synod_storage::read_next(&mut reading, operation);
+            let alone = synod_storage::read(&self.service, client, self.seq, operation);
+            ensure!(in_query == alone, Reads, "a read gives {in_query:?} in a query, and {alone:?} alone");
+        }
+        Ok(())
     }
 
     /// What an operator learns of the audit log. The cluster has a retention.
