@@ -50,7 +50,9 @@ pub(super) struct Answering<M> {
 struct Ready<M> {
     question: PendingRead,
     seq: Seq,
-    reading: Reading<M>,
+    state: Service<M>,
+    /// Made when the work begins, because that may read the disk, which can fail.
+    reading: Option<Reading<M>>,
     results: Vec<Shown>,
     /// Bytes that further results may have.
     bytes_left: usize,
@@ -105,7 +107,7 @@ impl<M: StateMachine> Answering<M> {
         }
         for (question, state) in self.waiting.take_ready(self.queries.shown(true), self.queries.now()) {
             match state {
-                Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, &state)),
+                Some((seq, state)) => self.ready.push_back(Ready::new(question, seq, state)),
                 None => question.answer(None),
             }
         }
@@ -160,10 +162,9 @@ impl<M: StateMachine> Answering<M> {
 }
 
 impl<M: StateMachine> Ready<M> {
-    fn new(question: PendingRead, seq: Seq, state: &Service<M>) -> Self {
+    fn new(question: PendingRead, seq: Seq, state: Service<M>) -> Self {
         let bytes_left = MAX_RESULT_BYTES - RESULT_BYTES * question.query.operations.len();
-        let reading = state.reading(question.client, seq);
-        Self { question, seq, reading, results: Vec::new(), bytes_left, effort: Duration::ZERO }
+        Self { question, seq, state, reading: None, results: Vec::new(), bytes_left, effort: Duration::ZERO }
     }
 
     /// Executes some operations. Returns whether they were the last ones.
@@ -176,7 +177,8 @@ impl<M: StateMachine> Ready<M> {
                 return false;
             }
             let is_within = self.bytes_left > 0 && self.effort < EFFORT_MAX;
-            let result = is_within.then(|| privacy.read(&mut self.reading, operation));
+            let reading = self.reading.get_or_insert_with(|| self.state.reading(self.question.client, self.seq));
+            let result = is_within.then(|| privacy.read(reading, operation));
             let shown = result.flatten().map_or(Shown::Nothing, |result| self.show(result));
             self.results.push(shown);
         }
