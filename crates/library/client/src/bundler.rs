@@ -30,6 +30,12 @@ pub trait Carrier: Clone + Send + Sync + 'static {
     type Operation: AsRef<[u8]> + Send + Sync;
     /// What the caller of one operation is told.
     type Outcome: Send;
+    /// The permission to send a request, which is kept until that has its outcome.
+    type Turn: Send;
+
+    /// Waits until a request may be sent. Its operations stay in the queue so long, where their callers can cancel
+    /// them. Has to be cancel-safe.
+    fn turn(&self) -> impl Future<Output = Self::Turn> + Send;
 
     /// Returns an outcome for each operation, in their order. An error says that nothing was sent.
     fn carry(
@@ -44,6 +50,9 @@ pub trait Carrier: Clone + Send + Sync + 'static {
 impl Carrier for Client {
     type Operation = Bytes;
     type Outcome = OperationOutcome;
+    type Turn = ();
+
+    async fn turn(&self) {}
 
     async fn carry(&self, operations: &[Bytes]) -> Result<Vec<OperationOutcome>, ClientError> {
         let outcome = self.call(operations.to_vec()).await?;

@@ -30,6 +30,7 @@ struct Waiting<C: Carrier> {
 pub(super) struct Bundle<C: Carrier> {
     pub(super) operations: Vec<C::Operation>,
     pub(super) callers: Callers<C>,
+    _turn: C::Turn,
 }
 
 /// The callers of a bundle.
@@ -137,16 +138,19 @@ impl<C: Carrier> Packer<C> {
         (Inlet(queue.clone()), Self(queue))
     }
 
-    /// Waits for an operation, and for others as long as `linger` says, and combines them as far as they fit. `None`
-    /// when the queue is closed and empty. Cancel-safe.
-    pub(super) async fn next(&self, linger: Linger) -> Option<Bundle<C>> {
+    /// Waits for an operation, for others as long as `linger` says, and for a turn. Then combines the operations as far
+    /// as they fit. `None` when the queue is closed and empty. Cancel-safe.
+    pub(super) async fn next<F>(&self, linger: Linger, turn: impl Fn() -> F) -> Option<Bundle<C>>
+    where
+        F: Future<Output = C::Turn>,
+    {
         loop {
             self.0.reaches(1).await;
             if self.waiting() == 0 {
                 return None;
             }
             self.linger(linger).await;
-            let bundle = self.pack();
+            let bundle = self.pack(turn().await);
             // The bundle is empty if all its callers have stopped waiting.
             if !bundle.operations.is_empty() {
                 return Some(bundle);
@@ -170,7 +174,7 @@ impl<C: Carrier> Packer<C> {
         self.0.state().waiting.len()
     }
 
-    fn pack(&self) -> Bundle<C> {
+    fn pack(&self, turn: C::Turn) -> Bundle<C> {
         let mut state = self.0.state();
         let most = state.waiting.len().min(MAX_OPERATIONS);
         let mut operations = Vec::with_capacity(most);
@@ -193,7 +197,7 @@ impl<C: Carrier> Packer<C> {
         }
         drop(state);
         self.0.room.add_permits(freed);
-        Bundle { operations, callers: Callers(callers) }
+        Bundle { operations, callers: Callers(callers), _turn: turn }
     }
 }
 

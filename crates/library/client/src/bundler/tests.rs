@@ -16,7 +16,7 @@ use synod_kernel::{
 };
 use synod_state::Refusal;
 use synod_testkit::symbolic::Referee;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 use tokio::task::{JoinHandle, yield_now};
 
 type Answered = Result<OperationOutcome, ClientError>;
@@ -63,6 +63,9 @@ struct Scripted(mpsc::UnboundedSender<Asked>);
 impl Carrier for Scripted {
     type Operation = Bytes;
     type Outcome = OperationOutcome;
+    type Turn = ();
+
+    async fn turn(&self) {}
 
     async fn carry(&self, operations: &[Bytes]) -> Result<Vec<OperationOutcome>, ClientError> {
         let (answer, answered) = oneshot::channel();
@@ -330,4 +333,42 @@ async fn real_replicas_execute_every_operation_once() {
     assert_eq!(counts, (1..=300).collect());
     assert!(requests < 100, "{requests} requests for 300 operations that came together");
     running.into_iter().for_each(|replica| replica.end().unwrap());
+}
+
+/// Sends a request whenever it gets a permit, and answers each operation with all operations of that request.
+#[derive(Clone)]
+struct InTurns {
+    permits: Arc<Semaphore>,
+    waits: Arc<Notify>,
+}
+
+impl Carrier for InTurns {
+    type Operation = &'static str;
+    type Outcome = String;
+    type Turn = ();
+
+    async fn turn(&self) {
+        self.waits.notify_one();
+        self.permits.acquire().await.unwrap().forget();
+    }
+
+    async fn carry(&self, operations: &[&'static str]) -> Result<Vec<String>, ClientError> {
+        Ok(vec![operations.join(" "); operations.len()])
+    }
+
+    fn is_near(&self) -> bool {
+        true
+    }
+}
+
+#[tokio::test]
+async fn an_operation_that_is_cancelled_while_its_request_waits_for_a_turn_is_not_sent() {
+    let carrier = InTurns { permits: Arc::new(Semaphore::new(0)), waits: Arc::default() };
+    let bundler = Bundler::new(carrier.clone(), 1);
+    let cancelled = bundler.inlet.add("cancelled").await.unwrap();
+    let awaited = bundler.inlet.add("awaited").await.unwrap();
+    carrier.waits.notified().await;
+    drop(cancelled);
+    carrier.permits.add_permits(1);
+    assert_eq!(awaited.await.unwrap().unwrap(), "awaited");
 }

@@ -48,7 +48,7 @@ impl<C: Carrier> Worker<C> {
                     self.rhythm.ends(bundle.operations.len(), self.packer.waiting(), begun, Instant::now());
                     self.on_result(bundle, result);
                 }
-                bundle = self.packer.next(linger), if may_send => match bundle {
+                bundle = self.packer.next(linger, || self.carrier.turn()), if may_send => match bundle {
                     Some(bundle) => self.send(bundle),
                     None => is_open = false,
                 },

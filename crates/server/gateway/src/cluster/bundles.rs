@@ -11,6 +11,7 @@ use std::sync::Arc;
 use synod_client::{Carrier, ClientError};
 use synod_etcd::{Answer, Error, Operation, Request};
 use synod_kernel::Encode;
+use tokio::sync::OwnedRwLockReadGuard;
 
 /// An encoded request, and what the gateway has to know of it.
 #[derive(Clone)]
@@ -65,12 +66,13 @@ impl AsRef<[u8]> for Record {
 impl Carrier for Lane {
     type Operation = Record;
     type Outcome = Verdict;
+    type Turn = Option<OwnedRwLockReadGuard<()>>;
+
+    async fn turn(&self) -> Self::Turn {
+        Some(self.precedence.as_ref()?.share().await)
+    }
 
     async fn carry(&self, records: &[Record]) -> Result<Vec<Verdict>, ClientError> {
-        let _shared = match &self.precedence {
-            Some(precedence) => Some(precedence.share().await),
-            None => None,
-        };
         self.replicas.order_bundle(records).await
     }
 

@@ -104,7 +104,15 @@ impl Executor {
         let attempt = || self.attempt(bundler, &record);
         match attempt().await? {
             answer if answer != POSTPONED => Ok(answer),
-            _ => Box::pin(self.precedence.until_executed(attempt, || self.order_alone(&record))).await,
+            _ => Box::pin(self.precedence.until_executed(attempt, || self.order_ahead(&record))).await,
+        }
+    }
+
+    /// Has an operation ordered while no other is under way. A read whose result is lost is sent once more.
+    async fn order_ahead(&self, record: &Record) -> Verdict {
+        match self.order_alone(record).await {
+            Err(BackendError::Unknown) if record.effect == Effect::Reads => self.order_alone(record).await,
+            verdict => verdict,
         }
     }
 

@@ -6,8 +6,9 @@
 
 use super::Verdict;
 use super::executor::POSTPONED;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{Mutex, RwLock, RwLockReadGuard};
+use tokio::sync::{Mutex, OwnedRwLockReadGuard, RwLock};
 use tokio::time::Instant;
 
 /// For how long an operation is sent together with others. A burst of large operations ends sooner in that way, because
@@ -18,15 +19,15 @@ const PATIENCE: Duration = Duration::from_secs(5);
 #[derive(Default)]
 pub(super) struct Precedence {
     /// Requests share this lock, except for those that go ahead.
-    under_way: RwLock<()>,
+    under_way: Arc<RwLock<()>>,
     /// Only one postponed operation waits for that lock, so that other operations get a turn between two of them.
     postponed: Mutex<()>,
 }
 
 impl Precedence {
     /// Waits until an ordinary request may be sent. It counts as under way until this is dropped.
-    pub(super) async fn share(&self) -> RwLockReadGuard<'_, ()> {
-        self.under_way.read().await
+    pub(super) async fn share(&self) -> OwnedRwLockReadGuard<()> {
+        self.under_way.clone().read_owned().await
     }
 
     /// Makes attempts until one is not postponed: first as ordinary requests, which [share](Precedence::share) the
