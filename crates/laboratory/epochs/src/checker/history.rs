@@ -182,7 +182,10 @@ impl History {
             self.changes.refunds.clear();
             self.budgets.check_room(plan, agreed, &self.changes, &changes, &self.reference)?;
             // While expired records are left, each put removes some, and their writers get those bytes back.
-            if let (Some((applied, made)), Some(before), false) = (alone, before, self.log.was_busy) {
+            if let Some((applied, made)) = alone
+                && let Some(before) = before
+                && !self.log.was_busy
+            {
                 let after = self.budgets.accounts().unwrap_or_default();
                 let alone = Alone { applied, made, before: &before, after };
                 self.events.extend(alone.check_replaced_value(&self.changes)?);

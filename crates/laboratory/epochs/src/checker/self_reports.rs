@@ -82,7 +82,7 @@ impl SelfReports {
     /// Checks the state of a replica that is in its view, fetches no state, and has ordered so far.
     fn check_lag(&mut self, is_catching_up: bool, ordered: Seq) -> Verdict {
         let begun = *self.begun.get_or_insert(self.now);
-        let (Some(&(informed, _)), Some(&(_, current))) = (self.vouched.first(), self.vouched.last()) else {
+        let Some(&(_, current)) = self.vouched.last() else {
             ensure!(!is_catching_up, SelfReports, "it says that it is catching up, and f+1 peers have said nothing");
             return Ok(());
         };
@@ -92,6 +92,7 @@ impl SelfReports {
             ensure!(ordered >= due, SelfReports, "it says that it keeps up at {ordered}, and {due} is long ordered");
             return Ok(());
         }
+        let (informed, _) = self.vouched[0];
         let has_just_started = earliest <= begun.max(informed);
         let due = match self.vouched_between(earliest, earliest + self.status_interval).max() {
             Some(then) if !has_just_started => then.min(current),

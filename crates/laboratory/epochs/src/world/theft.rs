@@ -80,7 +80,7 @@ impl World {
         self.plan.service.is_etcd(shape.service) && shape.government.has_newest_edition() && !self.plan.can_undo(epoch)
     }
 
-    /// The tenant replaces a long value of its own by a like one.
+    /// The tenant replaces a long value of its own by a similar one.
     fn update_long_value(&mut self) {
         let put = self.put("t".into(), LONG, LeaseId::NONE);
         self.call(TENANT, vec![put]);

@@ -30,14 +30,13 @@ pub(super) struct Alone<'a> {
 
 impl Alone<'_> {
     /// A replaced value is charged in full if another account has replaced it, so that the charge tells nothing about
-    /// the new value. Within one account, a like value costs little.
+    /// the new value. Within one account, a similar value costs little.
     pub(super) fn check_replaced_value(&self, changes: &Changes) -> Finding {
-        let (Some(Answer::Put(_)), [new]) = (self.applied.answer(), self.made.changes.as_slice()) else {
-            return Ok(None);
-        };
+        let Some(new) = change_of_put(self.applied, self.made) else { return Ok(None) };
         let of_key = &changes.keys[&new.key];
         let [.., old, _] = of_key.as_slice() else { return Ok(None) };
-        let (Some(account), Some(bytes)) = (old.account, new.replaced_bytes) else { return Ok(None) };
+        let Some(account) = old.account else { return Ok(None) };
+        let Some(bytes) = new.replaced_bytes else { return Ok(None) };
         let charged = self.added_history(account);
         let bytes = bytes as u64;
         let is_by_writer = old.client() == new.client();
@@ -54,7 +53,7 @@ impl Alone<'_> {
         if !has_to_shrink {
             return Ok(None);
         }
-        ensure!(charged < bytes, Budgets, "{account} replaces {bytes} bytes by a like value, and pays {charged}");
+        ensure!(charged < bytes, Budgets, "{account} replaces {bytes} bytes by similar ones, and pays {charged}");
         Ok(Some(if is_by_writer { "deltas of one client" } else { "deltas between the clients of an account" }))
     }
 
@@ -73,6 +72,13 @@ impl Alone<'_> {
     }
 }
 
+/// The change that an operation has made, if it is a put that has succeeded.
+fn change_of_put<'a>(applied: &Applied, made: &'a Made) -> Option<&'a Change> {
+    let Answer::Put(_) = applied.answer()? else { return None };
+    let [change] = made.changes.as_slice() else { return None };
+    Some(change)
+}
+
 /// Whether a change has written one of the long values that differ only in their first bytes.
 fn is_long(change: &Change) -> bool {
     change.held.as_ref().is_some_and(|held| held.value.len() >= LONG_BYTES && is_unique(&held.value))
@@ -82,7 +88,7 @@ fn is_long(change: &Change) -> bool {
 /// bytes of its value to that size, however much it is like the value before it. No client compacts before the
 /// retention, so a put has nothing to sweep.
 pub(super) fn check_without_accounts(applied: &Applied, made: &Made, [before, after]: [u64; 2]) -> Finding {
-    let (Some(Answer::Put(_)), [new]) = (applied.answer(), made.changes.as_slice()) else { return Ok(None) };
+    let Some(new) = change_of_put(applied, made) else { return Ok(None) };
     let bytes = new.held.as_ref().map_or(0, |held| held.value.len()) as u64;
     ensure!(after >= before + bytes, Budgets, "a put of {bytes} bytes takes the store from {before} to {after} bytes");
     Ok((is_long(new) && new.replaced_bytes >= Some(LONG_BYTES)).then_some("like values kept whole without accounts"))
